@@ -1,7 +1,7 @@
 package dev.skein.node;
 
 import dev.skein.api.ApiException;
-import dev.skein.net.NodeAddress;
+import dev.skein.overlay.NodeAddress;
 import dev.skein.proto.v1.NodeRecord;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -1,11 +1,11 @@
 package dev.skein.worker;
 
-import dev.skein.mesh.EndpointTable;
-import dev.skein.mesh.IngressMesh;
-import dev.skein.mesh.MeshConfig;
-import dev.skein.mesh.MeshStats;
-import dev.skein.mesh.MeshStatus;
-import dev.skein.net.HostTaskNetwork;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.IngressMesh;
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.MeshStats;
+import dev.skein.ingress.MeshStatus;
+import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;

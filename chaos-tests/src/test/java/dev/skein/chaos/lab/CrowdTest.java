@@ -3,12 +3,12 @@ package dev.skein.chaos.lab;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
-import dev.skein.mesh.Endpoint;
-import dev.skein.mesh.EndpointTable;
-import dev.skein.mesh.IngressMesh;
-import dev.skein.mesh.MeshConfig;
-import dev.skein.mesh.Protocol;
-import dev.skein.mesh.PublishedPort;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.IngressMesh;
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.Protocol;
+import dev.skein.ingress.PublishedPort;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,9 +1,9 @@
 package dev.skein.worker.agent;
 
-import dev.skein.mesh.Endpoint;
-import dev.skein.mesh.EndpointTable;
-import dev.skein.mesh.Protocol;
-import dev.skein.mesh.PublishedPort;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.Protocol;
+import dev.skein.ingress.PublishedPort;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent;
 
-import dev.skein.mesh.EndpointTable;
-import dev.skein.mesh.MeshStatus;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.MeshStatus;
 import dev.skein.proto.v1.MeshService;
 import java.util.List;
 import java.util.Map;

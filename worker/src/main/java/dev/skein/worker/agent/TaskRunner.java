@@ -1,8 +1,8 @@
 package dev.skein.worker.agent;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.net.Attachment;
-import dev.skein.net.TaskNetwork;
+import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;

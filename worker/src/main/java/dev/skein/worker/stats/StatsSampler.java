@@ -1,6 +1,6 @@
 package dev.skein.worker.stats;
 
-import dev.skein.mesh.MeshStats;
+import dev.skein.ingress.MeshStats;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.ServiceTraffic;

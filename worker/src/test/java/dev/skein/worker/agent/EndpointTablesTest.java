@@ -2,9 +2,9 @@ package dev.skein.worker.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.mesh.Endpoint;
-import dev.skein.mesh.Protocol;
-import dev.skein.mesh.PublishedPort;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.Protocol;
+import dev.skein.ingress.PublishedPort;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;

@@ -3,9 +3,9 @@ package dev.skein.worker.stats;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import dev.skein.mesh.MeshStats;
-import dev.skein.mesh.PortKey;
-import dev.skein.mesh.Protocol;
+import dev.skein.ingress.MeshStats;
+import dev.skein.ingress.PortKey;
+import dev.skein.ingress.Protocol;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;

@@ -1,0 +1,68 @@
+package dev.skein.ingress;
+
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// One published port of one service with the replicas behind it.
+///
+/// @param serviceId the service that owns the port in the whole cluster
+/// @param port 1 to 65,535
+/// @param protocol the port's transport protocol
+/// @param endpoints the replicas, each task at most once; at most [#ENDPOINTS_MAX]
+/// @param holdTime how long a client waits while no replica answers; null for the mesh's setting
+public record PublishedPort(
+    String serviceId,
+    int port,
+    Protocol protocol,
+    List<Endpoint> endpoints,
+    @Nullable Duration holdTime) {
+  /// The largest port number.
+  public static final int PORT_MAX = 65_535;
+
+  /// The most replicas behind one port. A service may have 100,000, and as many again that its
+  /// update or a removed service leaves to drain.
+  public static final int ENDPOINTS_MAX = 1_000_000;
+
+  /// Checks the values.
+  ///
+  /// @throws IllegalArgumentException when a value is out of range or a task is listed twice
+  public PublishedPort {
+    Objects.requireNonNull(serviceId, "serviceId");
+    Objects.requireNonNull(protocol, "protocol");
+    endpoints = List.copyOf(endpoints);
+    if (port < 1 || port > PORT_MAX) {
+      throw new IllegalArgumentException(
+          "service %s publishes port %d; give one from 1 to %d"
+              .formatted(serviceId, port, PORT_MAX));
+    }
+    if (holdTime != null && holdTime.isNegative()) {
+      throw new IllegalArgumentException(
+          "port %d/%s is held for %s; give zero or more".formatted(port, protocol, holdTime));
+    }
+    if (endpoints.size() > ENDPOINTS_MAX) {
+      throw new IllegalArgumentException(
+          "port %d/%s has %d endpoints; at most %d are allowed"
+              .formatted(port, protocol, endpoints.size(), ENDPOINTS_MAX));
+    }
+    var tasks = new HashSet<String>();
+    for (var endpoint : endpoints) {
+      if (!tasks.add(endpoint.taskId())) {
+        throw new IllegalArgumentException(
+            "port %d/%s lists task %s twice; list each task once"
+                .formatted(port, protocol, endpoint.taskId()));
+      }
+    }
+  }
+
+  /// A port with the mesh's own hold time.
+  public PublishedPort(String serviceId, int port, Protocol protocol, List<Endpoint> endpoints) {
+    this(serviceId, port, protocol, endpoints, null);
+  }
+
+  PortKey key() {
+    return new PortKey(port, protocol);
+  }
+}

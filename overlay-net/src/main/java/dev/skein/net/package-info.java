@@ -1,5 +1,0 @@
-/// Attaches tasks to the network: addresses, ports and, later, overlay networks.
-@NullMarked
-package dev.skein.net;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,199 @@
+package dev.skein.overlay;
+
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.SocketException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/// Tasks share the node's own network. Each target port becomes a free port of the node; a
+/// host-mode port with a number keeps it.
+///
+/// Assigned ports are [#FIRST_PORT] to [#LAST_PORT]. They are below Linux's ephemeral range, so no
+/// outgoing connection takes one before the task starts, and away from commonly published ports. A
+/// port is checked by binding it. Another process can still take it before the task does; the task
+/// then fails and its replacement gets another port.
+///
+/// Thread-safe; one lock is held while ports are checked.
+public final class HostTaskNetwork implements TaskNetwork {
+
+  /// The first port of the assigned range.
+  public static final int FIRST_PORT = 20_000;
+
+  /// The last port of the assigned range.
+  public static final int LAST_PORT = 29_999;
+
+  private static final String EVERY_ADDRESS = "0.0.0.0";
+
+  private final InetAddress address;
+  private final boolean everyAddress;
+  private final RandomGenerator random;
+  private final IntPredicate published;
+  private final Map<String, List<PortConfig>> attached = new HashMap<>();
+
+  /// @param address the node's address, which tasks bind and other nodes reach
+  /// @param everyAddress whether host-mode ports listen on all addresses of the machine; false when
+  ///     other nodes share the machine
+  /// @param random chooses where each search starts, so that daemons of one machine don't race for
+  ///     the same port
+  /// @param published whether the mesh listens on this port or is about to
+  public HostTaskNetwork(
+      InetAddress address, boolean everyAddress, RandomGenerator random, IntPredicate published) {
+    this.address = address;
+    this.everyAddress = everyAddress;
+    this.random = random;
+    this.published = published;
+  }
+
+  @Override
+  public synchronized Attachment attach(String taskId, List<PortConfig> ports, boolean keepTargets)
+      throws NetworkRejection {
+    if (attached.containsKey(taskId)) {
+      throw new IllegalStateException("task " + taskId + " is attached already");
+    }
+    var taken = taken();
+    var given = new LinkedHashMap<String, PortConfig>();
+    for (var port : ports) {
+      var target = name(port, port.getTargetPort());
+      if (!given.containsKey(target)) {
+        var number =
+            isHost(port) && port.getPublishedPort() != 0
+                ? host(port, taskId)
+                : keepTargets && isFree(port.getProtocol(), port.getTargetPort(), taken)
+                    ? port.getTargetPort()
+                    : free(port.getProtocol(), taken);
+        taken.add(number);
+        given.put(target, port.toBuilder().setPublishedPort(number).build());
+      }
+    }
+    attached.put(taskId, List.copyOf(given.values()));
+    return new Attachment(
+        everyAddress && ports.stream().anyMatch(HostTaskNetwork::isHost)
+            ? EVERY_ADDRESS
+            : address.getHostAddress(),
+        List.copyOf(given.values()));
+  }
+
+  @Override
+  public synchronized void detach(String taskId) {
+    attached.remove(taskId);
+  }
+
+  @Override
+  public synchronized void adopt(String taskId, List<PortConfig> ports) {
+    attached.put(taskId, List.copyOf(ports));
+  }
+
+  /// The ports of all live tasks. TCP and UDP share numbers, so a number belongs to one task.
+  private Set<Integer> taken() {
+    var taken = new HashSet<Integer>();
+    for (var ports : attached.values()) {
+      ports.forEach(port -> taken.add(port.getPublishedPort()));
+    }
+    return taken;
+  }
+
+  private int host(PortConfig port, String taskId) throws NetworkRejection {
+    var number = port.getPublishedPort();
+    for (var other : attached.entrySet()) {
+      for (var given : other.getValue()) {
+        if (given.getPublishedPort() == number && isUdp(given) == isUdp(port)) {
+          throw new NetworkRejection(
+              "port " + name(port, number) + " of this node is in use by task " + other.getKey());
+        }
+      }
+    }
+    var reason =
+        refusal(
+            port.getProtocol(),
+            everyAddress ? new InetSocketAddress(number) : new InetSocketAddress(address, number));
+    if (reason != null) {
+      throw new NetworkRejection(
+          "task "
+              + taskId
+              + " cannot have port "
+              + name(port, number)
+              + " of this node: "
+              + reason
+              + "; publish another port or end what uses it");
+    }
+    return number;
+  }
+
+  private int free(Protocol protocol, Set<Integer> taken) throws NetworkRejection {
+    var count = LAST_PORT - FIRST_PORT + 1;
+    var start = random.nextInt(count);
+    for (var i = 0; i < count; i++) {
+      var number = FIRST_PORT + (start + i) % count;
+      if (isFree(protocol, number, taken)) {
+        return number;
+      }
+    }
+    throw new NetworkRejection(
+        "no port between " + FIRST_PORT + " and " + LAST_PORT + " is free on this node");
+  }
+
+  private static String name(PortConfig port, int number) {
+    return number + (isUdp(port) ? "/udp" : "/tcp");
+  }
+
+  private static boolean isUdp(PortConfig port) {
+    return port.getProtocol() == Protocol.PROTOCOL_UDP;
+  }
+
+  private static boolean isHost(PortConfig port) {
+    return port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST;
+  }
+
+  private boolean isFree(Protocol protocol, int port, Set<Integer> taken) {
+    return !taken.contains(port) && !published.test(port) && isFree(protocol, port);
+  }
+
+  /// Whether the port can be bound on the node's address, where tasks should listen, and on all
+  /// addresses, where many listen anyway.
+  private boolean isFree(Protocol protocol, int port) {
+    return refusal(protocol, new InetSocketAddress(address, port)) == null
+        && refusal(protocol, new InetSocketAddress(port)) == null;
+  }
+
+  /// The reason why the port can't be bound, or null when it can.
+  private static @Nullable String refusal(Protocol protocol, InetSocketAddress at) {
+    try {
+      bind(protocol, at);
+      return null;
+    } catch (IOException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  private static void bind(Protocol protocol, InetSocketAddress at) throws IOException {
+    if (protocol == Protocol.PROTOCOL_UDP) {
+      bindDatagram(at);
+      return;
+    }
+    try (var socket = new ServerSocket()) {
+      // Lingering connections of an earlier task don't block the next listener.
+      socket.setReuseAddress(true);
+      socket.bind(at);
+    }
+  }
+
+  private static void bindDatagram(InetSocketAddress at) throws SocketException {
+    try (var socket = new DatagramSocket(null)) {
+      socket.bind(at);
+    }
+  }
+}

@@ -1,0 +1,201 @@
+package dev.skein.overlay;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class HostTaskNetworkTest {
+
+  /// An address that other tests do not use.
+  private final InetAddress address = InetAddress.ofLiteral("127.83.1.1");
+
+  private final HostTaskNetwork network = network(1);
+
+  private HostTaskNetwork network(long seed) {
+    return new HostTaskNetwork(address, false, new Random(seed), port -> false);
+  }
+
+  private static PortConfig ingress(int target, Protocol protocol) {
+    return port(target, protocol, PublishMode.PUBLISH_MODE_INGRESS, 0);
+  }
+
+  private static PortConfig host(int target, Protocol protocol, int published) {
+    return port(target, protocol, PublishMode.PUBLISH_MODE_HOST, published);
+  }
+
+  private static PortConfig port(int target, Protocol protocol, PublishMode mode, int published) {
+    return PortConfig.newBuilder()
+        .setTargetPort(target)
+        .setProtocol(protocol)
+        .setPublishMode(mode)
+        .setPublishedPort(published)
+        .build();
+  }
+
+  private static int portOf(Attachment attachment) {
+    return attachment.ports().getFirst().getPublishedPort();
+  }
+
+  /// Free on all addresses, and none that the system gives away by itself.
+  private int freePort() throws Exception {
+    var anywhere = new HostTaskNetwork(address, true, new Random(2), port -> false);
+    return portOf(anywhere.attach("x", List.of(host(80, Protocol.PROTOCOL_TCP, 0))));
+  }
+
+  @Test
+  void aHostPortWithoutANumberIsAFreeOneOfTheNode() throws Exception {
+    var one = network.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
+    var other = network.attach("b", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
+    assertThat(one.getPublishedPort())
+        .isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT)
+        .isNotEqualTo(other.getPublishedPort());
+    assertThat(one.getPublishMode()).isEqualTo(PublishMode.PUBLISH_MODE_HOST);
+  }
+
+  @Test
+  void aTaskIsToldItsPorts() throws Exception {
+    var attachment =
+        network.attach(
+            "a",
+            List.of(
+                ingress(80, Protocol.PROTOCOL_TCP),
+                ingress(53, Protocol.PROTOCOL_UDP),
+                ingress(80, Protocol.PROTOCOL_UDP)));
+    var ports = attachment.ports().stream().map(PortConfig::getPublishedPort).toList();
+    assertThat(ports)
+        .doesNotHaveDuplicates()
+        .allSatisfy(
+            port ->
+                assertThat(port).isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT));
+    assertThat(attachment.environment())
+        .containsExactlyInAnyOrderEntriesOf(
+            Map.of(
+                "SKEIN_ADDR", "127.83.1.1",
+                "PORT", ports.get(0) + "",
+                "SKEIN_PORT_80", ports.get(0) + "",
+                "SKEIN_PORT_53", ports.get(1) + "",
+                "SKEIN_PORT_80_UDP", ports.get(2) + ""));
+  }
+
+  @Test
+  void noTwoLiveTasksHaveOnePort() throws Exception {
+    var seen = new HashSet<Integer>();
+    // Every search starts at the same place.
+    var stubborn = new HostTaskNetwork(address, false, () -> 0L, port -> false);
+    for (var i = 0; i < 50; i++) {
+      seen.add(portOf(stubborn.attach("t" + i, List.of(ingress(80, Protocol.PROTOCOL_TCP)))));
+    }
+    assertThat(seen).hasSize(50);
+    stubborn.detach("t0");
+    var again = portOf(stubborn.attach("u", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
+    assertThat(again).isEqualTo(seen.stream().min(Integer::compare).orElseThrow());
+  }
+
+  @Test
+  void adoptedAndPublishedPortsAreNotAssigned() throws Exception {
+    var first = network(7).attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP)));
+    var port = portOf(first);
+
+    var next = network(7);
+    next.adopt("a", first.ports());
+    assertThat(portOf(next.attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+        .isEqualTo(port + 1);
+
+    var published = new HostTaskNetwork(address, false, new Random(7), p -> p == port);
+    assertThat(portOf(published.attach("c", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+        .isEqualTo(port + 1);
+  }
+
+  @Test
+  void boundPortsAreNotAssigned() throws Exception {
+    var port = portOf(network(3).attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
+    try (var onNode = new ServerSocket();
+        var onAll = new ServerSocket()) {
+      onNode.bind(new InetSocketAddress(address, port));
+      onAll.bind(new InetSocketAddress(port + 1));
+      assertThat(portOf(network(3).attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+          .isEqualTo(port + 2);
+    }
+  }
+
+  @Test
+  void aHostPortIsThePublishedOneOrRefused() throws Exception {
+    var port = freePort();
+    var attachment = network.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port)));
+    assertThat(attachment.environment())
+        .containsEntry("SKEIN_PORT_80", port + "")
+        .containsEntry("PORT", port + "");
+    assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
+        .isInstanceOf(NetworkRejection.class)
+        .hasMessage("port " + port + "/tcp of this node is in use by task a");
+    network.detach("a");
+
+    try (var socket = new ServerSocket()) {
+      socket.bind(new InetSocketAddress(address, port));
+      assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
+          .isInstanceOf(NetworkRejection.class)
+          .hasMessageContaining("port " + port + "/tcp")
+          .hasMessageContaining("publish another port");
+    }
+    try (var socket = new DatagramSocket(null)) {
+      socket.bind(new InetSocketAddress(address, port));
+      assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_UDP, port))))
+          .isInstanceOf(NetworkRejection.class)
+          .hasMessageContaining(port + "/udp");
+    }
+    // A refused request leaves nothing behind.
+    network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port)));
+  }
+
+  @Test
+  void aHostPortIsForAllAddressesWhenTheMachineHasNoOtherNode() throws Exception {
+    var alone = new HostTaskNetwork(address, true, new Random(1), port -> false);
+    var port = freePort();
+    assertThat(alone.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port))).environment())
+        .containsEntry("SKEIN_ADDR", "0.0.0.0");
+    assertThat(alone.attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP))).environment())
+        .containsEntry("SKEIN_ADDR", "127.83.1.1");
+    alone.detach("a");
+    try (var elsewhere = new ServerSocket(port, 1, InetAddress.ofLiteral("127.0.0.1"))) {
+      assertThat(elsewhere.isBound()).isTrue();
+      assertThatThrownBy(() -> alone.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port))))
+          .isInstanceOf(NetworkRejection.class)
+          .hasMessageContaining("port " + port + "/tcp");
+    }
+  }
+
+  @Test
+  void whenAllPortsAreTakenTheTaskIsRefused() {
+    var full = new HostTaskNetwork(address, false, new Random(1), port -> true);
+    assertThatThrownBy(() -> full.attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP))))
+        .isInstanceOf(NetworkRejection.class)
+        .hasMessage("no port between 20000 and 29999 is free on this node");
+  }
+
+  @Test
+  void whoeverMayNotListenWhereItIsToldGetsItsTargetPortIfItIsFree() throws Exception {
+    var port = ingress(freePort(), Protocol.PROTOCOL_TCP);
+    var first = network.attach("a", List.of(port), true);
+    assertThat(portOf(first)).isEqualTo(port.getTargetPort());
+    assertThat(portOf(network.attach("b", List.of(port), true)))
+        .isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT);
+  }
+
+  @Test
+  void aTargetThatIsPublishedTwiceIsOnePort() throws Exception {
+    var web = ingress(80, Protocol.PROTOCOL_TCP);
+    assertThat(network.attach("a", List.of(web, web)).ports()).hasSize(1);
+  }
+}

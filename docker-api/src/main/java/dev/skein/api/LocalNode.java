@@ -5,6 +5,7 @@ import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.state.ClusterState;
+import io.grpc.Channel;
 import org.jspecify.annotations.Nullable;
 
 /// The daemon's node as the API uses it, in or out of a swarm.
@@ -22,6 +23,22 @@ public interface LocalNode {
   /// A manager's own copy of the replicated state, which may lag the leader's. Null unless this
   /// node is a manager.
   @Nullable ClusterState replica();
+
+  /// The way to this node's own services: its containers, images and volumes. Null outside a swarm.
+  default @Nullable Channel local() {
+    return null;
+  }
+
+  /// Like [#local], but refuses with 503 and advice outside a swarm.
+  default Channel requireLocal() {
+    var local = local();
+    if (local == null) {
+      throw ApiException.unavailable(
+          "This node has containers, images and volumes only while it is part of a swarm. Use"
+              + " \"skein swarm init\" or \"skein swarm join\" and try again.");
+    }
+    return local;
+  }
 
   /// Makes this node the first manager of a new swarm (or, with `force_new_cluster`, the only
   /// manager of its old one) and returns its node id. 503 if it is already a member.

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
+import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -107,6 +108,12 @@ final class Member implements AutoCloseable {
   NodeDescription description() {
     var running = worker;
     return running == null ? workers.description() : running.description();
+  }
+
+  /// The way to the worker's own services; null while no worker runs.
+  @Nullable Channel local() {
+    var running = worker;
+    return running == null ? null : running.local();
   }
 
   /// Why this node's certificate is invalid; null if it is valid.

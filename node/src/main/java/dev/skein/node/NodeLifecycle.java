@@ -15,6 +15,7 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.NewerStateException;
 import dev.skein.state.ratis.RaftStorageException;
+import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.BindException;
@@ -181,6 +182,12 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     var present = member;
     var manager = present == null ? null : present.manager().running();
     return manager == null ? null : manager.store().state();
+  }
+
+  @Override
+  public @Nullable Channel local() {
+    var present = member;
+    return present == null ? null : present.local();
   }
 
   // ---- init

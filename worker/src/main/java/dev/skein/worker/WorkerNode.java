@@ -15,12 +15,16 @@ import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ManagerConnector;
 import dev.skein.worker.agent.MeshDriver;
 import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.stats.StatsSampler;
+import io.grpc.BindableService;
+import io.grpc.Channel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -43,6 +47,7 @@ public final class WorkerNode implements AutoCloseable {
 
   private final Runtimes runtimes;
   private final IngressMesh mesh;
+  private final LocalServer local;
   private final NodeDescriber describer;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
@@ -83,6 +88,17 @@ public final class WorkerNode implements AutoCloseable {
             .name("node-stats")
             .unstarted(() -> measure(new StatsSampler(config.nanoTime())));
     watcher = Thread.ofVirtual().name("node-description").unstarted(this::watchDescription);
+    local = new LocalServer(localServices());
+  }
+
+  private List<BindableService> localServices() {
+    var services = new ArrayList<BindableService>();
+    return services;
+  }
+
+  /// The way to this node's own services: its containers, images and volumes.
+  public Channel local() {
+    return local.channel();
   }
 
   /// Makes and starts the agent, which takes over the tasks of an earlier one.
@@ -242,6 +258,7 @@ public final class WorkerNode implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    local.close();
     LockSupport.unpark(watcher);
     LockSupport.unpark(meter);
     try {

@@ -56,7 +56,7 @@ public final class ProtoJson {
   private static @Nullable JsonElement fieldToJson(Message message, MessageShape.Field field) {
     var descriptor = field.descriptor();
     if (descriptor.isMapField()) {
-      return mapToJson((List<?>) message.getField(descriptor), field.always());
+      return mapToJson(descriptor, (List<?>) message.getField(descriptor), field.always());
     }
     if (descriptor.isRepeated()) {
       var values = (List<?>) message.getField(descriptor);
@@ -82,16 +82,18 @@ public final class ProtoJson {
     return valueToJson(descriptor, message.getField(descriptor));
   }
 
-  private static @Nullable JsonElement mapToJson(List<?> entries, boolean always) {
+  private static @Nullable JsonElement mapToJson(
+      FieldDescriptor field, List<?> entries, boolean always) {
     if (entries.isEmpty() && !always) {
       return null;
     }
     var json = new JsonObject();
+    var values = field.getMessageType().findFieldByName("value");
     entries.stream()
         .map(entry -> (MapEntry<?, ?>) entry)
-        .map(entry -> Map.entry((String) entry.getKey(), (String) entry.getValue()))
+        .map(entry -> Map.entry((String) entry.getKey(), (Object) entry.getValue()))
         .sorted(Map.Entry.comparingByKey())
-        .forEach(entry -> json.addProperty(entry.getKey(), entry.getValue()));
+        .forEach(entry -> json.add(entry.getKey(), valueToJson(values, entry.getValue())));
     return json;
   }
 

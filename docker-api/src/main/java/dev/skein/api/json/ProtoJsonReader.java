@@ -111,13 +111,12 @@ final class ProtoJsonReader {
     var valueField = field.getMessageType().findFieldByName("value");
     for (var entry : json.entrySet()) {
       var entryPath = path + "[" + shortened(entry.getKey()) + "]";
-      builder.addRepeatedField(
-          field,
-          builder
-              .newBuilderForField(field)
-              .setField(keyField, entry.getKey())
-              .setField(valueField, string(entry.getValue(), entryPath))
-              .build());
+      var pair = builder.newBuilderForField(field).setField(keyField, entry.getKey());
+      var value = readValue(valueField, entry.getValue(), pair, entryPath);
+      if (value == null) {
+        throw expected("a value", entry.getValue(), entryPath);
+      }
+      builder.addRepeatedField(field, pair.setField(valueField, value).build());
     }
   }
 

@@ -1,7 +1,6 @@
 package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.AssignedTask;
-import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.Metadata;
@@ -40,16 +39,9 @@ final class TaskSpecs {
         task.stopGrace(),
         new Limits(limits.getNanoCpus(), limits.getMemoryBytes(), limits.getPids()),
         Metadata.of(metadata.toByteArray()),
-        isProcess ? null : options(container));
-  }
-
-  private static ContainerOptions options(ContainerSpec spec) {
-    return new ContainerOptions(
-        spec.getImage(),
-        spec.getCommandCount() > 0,
-        !spec.getStopSignal().isEmpty(),
-        spec.getHostname().isEmpty() ? null : spec.getHostname(),
-        spec.getGroupsList());
+        isProcess
+            ? null
+            : ContainerOptions.of(container).withLogDriver(task.spec().getLogDriver()));
   }
 
   /// The signal that asks the task to end.

@@ -182,7 +182,8 @@ public final class ContainerRuntime implements TaskRuntime {
       directory.create(new SpecFile(bootId, whole), 0, 0);
       var files = engine.files(spec.id(), image.snapshot());
       var user =
-          ContainerUser.resolve(whole.user() == null ? "" : whole.user(), options.groups(), files);
+          ContainerUser.resolve(
+              whole.user() == null ? "" : whole.user(), options.spec().getGroupsList(), files);
       prepared.put(spec.id(), new Prepared(image, user, files));
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       remove(spec.id());
@@ -205,7 +206,7 @@ public final class ContainerRuntime implements TaskRuntime {
               whole,
               ready.user,
               "/skein/" + group(daemonId) + "/" + spec.id(),
-              HostFiles.copy(directory.work(), OciSpec.options(spec).hostname()));
+              HostFiles.write(directory.work(), spec.id(), OciSpec.options(spec)));
       var pid =
           engine.create(
               spec.id(),

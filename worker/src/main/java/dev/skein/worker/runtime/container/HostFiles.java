@@ -1,5 +1,8 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.ContainerOptions.Bind;
+import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -7,38 +10,88 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Locale;
+import java.util.Map;
 
-/// The files of `/etc` that tell a container of the network. It shares the node's, so it gets
-/// copies of the node's.
+/// The files of `/etc` that describe a container's network: `hostname`, `hosts` and `resolv.conf`.
 final class HostFiles {
+
+  private static final int SHORT_ID_CHARS = 12;
+  private static final String LOOPBACK_HOSTS =
+      "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback";
 
   private HostFiles() {}
 
-  /// Writes the files into `directory` and returns those that there are.
-  ///
-  /// @param hostname the container's own, or null for the node's
-  static List<Path> copy(Path directory, @Nullable String hostname) throws IOException {
-    var files = new ArrayList<Path>();
-    for (var name : List.of("hosts", "resolv.conf", "hostname")) {
-      var source = Path.of("/etc", name);
-      if (!Files.exists(source)) {
-        continue;
-      }
-      var text = new String(Files.readAllBytes(source), StandardCharsets.UTF_8);
-      if (hostname != null) {
-        text =
-            switch (name) {
-              case "hosts" -> text.stripTrailing() + "\n127.0.1.1\t" + hostname + "\n";
-              case "hostname" -> hostname + "\n";
-              default -> text;
-            };
-      }
-      var file = directory.resolve(name);
-      Files.writeString(file, text);
-      Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
-      files.add(file);
+  /// The service's hostname. As in Docker, the default is the node's on the node's network, and
+  /// otherwise the container's short id.
+  static String hostname(String taskId, ContainerOptions options) {
+    if (!options.spec().getHostname().isEmpty()) {
+      return options.spec().getHostname();
     }
-    return files;
+    return options.network() == null
+        ? String.join("", ProcFs.table("sys/kernel/hostname"))
+        : taskId.substring(0, Math.min(taskId.length(), SHORT_ID_CHARS)).toLowerCase(Locale.ROOT);
+  }
+
+  /// Writes the files into `directory` and returns their mounts.
+  static List<Bind> write(Path directory, String taskId, ContainerOptions options)
+      throws IOException {
+    var hostname = hostname(taskId, options);
+    var binds = new ArrayList<Bind>();
+    for (var entry :
+        List.of(
+            Map.entry("hostname", List.of(hostname)),
+            Map.entry("hosts", hosts(hostname, options)),
+            Map.entry("resolv.conf", resolver(options)))) {
+      var file = Files.write(directory.resolve(entry.getKey()), entry.getValue());
+      Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+      binds.add(new Bind(file, "/etc/" + entry.getKey(), options.spec().getReadOnly()));
+    }
+    return binds;
+  }
+
+  private static List<String> hosts(String hostname, ContainerOptions options) throws IOException {
+    var network = options.network();
+    var lines = new ArrayList<>(network == null ? ofNode("hosts") : List.of(LOOPBACK_HOSTS));
+    lines.addAll(options.spec().getHostsList());
+    if (network != null && !network.addresses().isEmpty()) {
+      network.addresses().forEach(address -> lines.add(address + "\t" + hostname));
+    } else if (network != null || !options.spec().getHostname().isEmpty()) {
+      lines.add("127.0.1.1\t" + hostname);
+    }
+    return lines;
+  }
+
+  private static List<String> resolver(ContainerOptions options) throws IOException {
+    var dns = options.spec().getDnsConfig();
+    var network = options.network();
+    var embedded = network == null ? List.<String>of() : network.nameServers();
+    var servers = embedded.isEmpty() ? dns.getNameserversList() : embedded;
+    var lines = new ArrayList<>(ofNode("resolv.conf"));
+    if (!servers.isEmpty()) {
+      lines.removeIf(line -> line.startsWith("nameserver"));
+      servers.forEach(server -> lines.add("nameserver " + server));
+    }
+    if (dns.getSearchCount() > 0) {
+      lines.removeIf(line -> line.startsWith("search") || line.startsWith("domain"));
+      lines.add("search " + String.join(" ", dns.getSearchList()));
+    }
+    if (dns.getOptionsCount() > 0) {
+      lines.removeIf(line -> line.startsWith("options"));
+      lines.add("options " + String.join(" ", dns.getOptionsList()));
+    }
+    if (!embedded.isEmpty()
+        && dns.getOptionsList().stream().noneMatch(option -> option.startsWith("ndots:"))) {
+      // A service's name is asked as it is, before the search domains are tried.
+      lines.add("options ndots:0");
+    }
+    return lines;
+  }
+
+  private static List<String> ofNode(String name) throws IOException {
+    var file = Path.of("/etc", name);
+    return Files.exists(file)
+        ? new String(Files.readAllBytes(file), StandardCharsets.UTF_8).lines().toList()
+        : List.of();
   }
 }

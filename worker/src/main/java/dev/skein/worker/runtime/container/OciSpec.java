@@ -8,7 +8,6 @@ import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -76,7 +75,7 @@ final class OciSpec {
     }
     var options = options(task);
     var command = new ArrayList<String>();
-    if (!options.ownEntrypoint()) {
+    if (options.spec().getCommandCount() == 0) {
       command.addAll(image.list("Entrypoint"));
     }
     command.addAll(task.command().isEmpty() ? image.list("Cmd") : task.command());
@@ -108,10 +107,7 @@ final class OciSpec {
   private static Map<String, String> environment(TaskSpec task, Image image) {
     var environment = new LinkedHashMap<String, String>();
     environment.put("PATH", PATH);
-    var hostname = options(task).hostname();
-    environment.put(
-        "HOSTNAME",
-        hostname != null ? hostname : String.join("", ProcFs.table("sys/kernel/hostname")));
+    environment.put("HOSTNAME", HostFiles.hostname(task.id(), options(task)));
     for (var variable : image.list("Env")) {
       var parts = variable.split("=", 2);
       environment.put(parts[0], parts.length > 1 ? parts[1] : "");
@@ -123,7 +119,7 @@ final class OciSpec {
   private static Signal stopSignal(TaskSpec task, ContainerOptions options, Image image)
       throws RuntimeRejection {
     var own = image.text("StopSignal");
-    if (options.ownStopSignal() || own.isEmpty()) {
+    if (!options.spec().getStopSignal().isEmpty() || own.isEmpty()) {
       return task.stopSignal();
     }
     try {
@@ -138,27 +134,32 @@ final class OciSpec {
   /// @param task as [#merge] returned it
   /// @param cgroup the path below the top of each hierarchy
   /// @param files what the container finds in `/etc` instead of the image's
-  static JsonObject of(TaskSpec task, ContainerUser user, String cgroup, List<Path> files) {
+  static JsonObject of(
+      TaskSpec task, ContainerUser user, String cgroup, List<ContainerOptions.Bind> files) {
     var spec = JsonParser.parseString(FIXED).getAsJsonObject();
-    var hostname = options(task).hostname();
-    if (hostname != null) {
-      spec.addProperty("hostname", hostname);
-    }
+    spec.addProperty("hostname", HostFiles.hostname(task.id(), options(task)));
     var process = spec.getAsJsonObject("process");
     fill(process, task, user);
     for (var set : List.of("bounding", "effective", "permitted")) {
       process.getAsJsonObject("capabilities").add(set, array(CAPABILITIES));
     }
-    for (var file : files) {
+    for (var file : options(task).withBinds(files).binds()) {
       var mount = new JsonObject();
-      mount.addProperty("destination", "/etc/" + file.getFileName());
+      mount.addProperty("destination", file.target());
       mount.addProperty("type", "bind");
-      mount.addProperty("source", file.toString());
-      mount.add("options", array(List.of("rbind", "rprivate")));
+      mount.addProperty("source", file.source().toString());
+      mount.add("options", array(List.of("rbind", "rprivate", file.readOnly() ? "ro" : "rw")));
       spec.getAsJsonArray("mounts").add(mount);
     }
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);
+    var network = options(task).network();
+    if (network != null) {
+      var namespace = new JsonObject();
+      namespace.addProperty("type", "network");
+      namespace.addProperty("path", network.namespace().toString());
+      linux.getAsJsonArray("namespaces").add(namespace);
+    }
     limit(linux.getAsJsonObject("resources"), task.limits());
     return spec;
   }

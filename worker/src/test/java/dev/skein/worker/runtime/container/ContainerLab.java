@@ -180,7 +180,7 @@ final class ContainerLab {
   }
 
   void prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
-    runtime.fetch(spec.id(), OciSpec.options(spec).image(), progress);
+    runtime.fetch(spec.id(), OciSpec.options(spec).spec().getImage(), progress);
     runtime.prepare(spec);
   }
 

@@ -3,6 +3,7 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -72,7 +73,14 @@ class ContainerRuntimeTest {
     ContainerLab.exitOf(lab.run(arguments));
     assertThat(lab.lines("arguments")).containsExactly("hello");
 
-    var own = new ContainerOptions(image, true, false, "box", List.of("tape"));
+    var own =
+        ContainerOptions.of(
+            ContainerSpec.newBuilder()
+                .setImage(image)
+                .addCommand("sh")
+                .setHostname("box")
+                .addGroups("tape")
+                .build());
     ContainerLab.exitOf(
         lab.run(
             TaskSpec.of("own", List.of("sh", "-c", "hostname; id; cat /etc/hostname"))
@@ -132,7 +140,9 @@ class ContainerRuntimeTest {
     var script = "trap 'exit 3' QUIT; trap 'exit 4' TERM; echo up; while :; do sleep 0.01; done";
     lab.run(ContainerLab.task("image-signal", image, "sh", "-c", script));
     lab.awaitLine("image-signal", "up");
-    var own = new ContainerOptions(image, false, true, null, List.of());
+    var own =
+        ContainerOptions.of(
+            ContainerSpec.newBuilder().setImage(image).setStopSignal("TERM").build());
     lab.run(TaskSpec.of("own-signal", List.of("sh", "-c", script)).withContainer(own));
     lab.awaitLine("own-signal", "up");
 

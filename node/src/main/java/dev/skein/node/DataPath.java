@@ -1,8 +1,8 @@
 package dev.skein.node;
 
 import dev.skein.api.ApiException;
+import dev.skein.model.Cidr;
 import dev.skein.model.Defaults;
-import dev.skein.overlay.Cidr;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import dev.skein.model.NumericAddress;
 import java.io.UncheckedIOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;

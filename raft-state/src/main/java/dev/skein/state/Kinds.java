@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Service;
@@ -16,13 +17,14 @@ import org.jspecify.annotations.Nullable;
 public final class Kinds {
   public static final Kind<Cluster> CLUSTER = new ClusterKind();
   public static final Kind<Node> NODE = new Kind<>(Node.getDefaultInstance(), Limits.NODES);
+  public static final Kind<Network> NETWORK = new NetworkKind();
   public static final Kind<Service> SERVICE = new ServiceKind();
   public static final Kind<Task> TASK = new TaskKind();
 
   public static final Kind<Config> CONFIG = new ConfigKind();
 
   /// In snapshot order: objects come after those they refer to.
-  public static final List<Kind<?>> ALL = List.of(CLUSTER, CONFIG, NODE, SERVICE, TASK);
+  public static final List<Kind<?>> ALL = List.of(CLUSTER, CONFIG, NETWORK, NODE, SERVICE, TASK);
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

@@ -18,6 +18,9 @@ public final class Limits {
   /// Nodes of a cluster.
   public static final int NODES = 10_000;
 
+  /// Networks of a cluster, those being removed included.
+  public static final int NETWORKS = 4_096;
+
   /// Services of a cluster, those being removed included.
   public static final int SERVICES = 10_000;
 

@@ -157,6 +157,7 @@ public final class DispatcherCore {
       case TASK_STATUSES -> report(from, message.getTaskStatuses(), now);
       // No limit: the list may name every task of the cluster.
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
+      case NETWORKS_APPLIED -> {}
       case STATS -> measured(from, message.getStats(), now);
       case MESH_WAITING -> wanted(from, message.getMeshWaiting().getServiceIdsList(), now);
       case DESCRIPTION -> described(from.nodeId, message.getDescription());

@@ -206,7 +206,7 @@ public final class AgentCore {
               new AgentEffect.Unsubscribe(message.getLogUnsubscription().getSubscriptionId()));
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
       // Heartbeats carry no data, and message types of newer managers are ignored.
-      case HEARTBEAT, MESSAGE_NOT_SET -> {}
+      case NETWORKS, HEARTBEAT, MESSAGE_NOT_SET -> {}
     }
   }
 

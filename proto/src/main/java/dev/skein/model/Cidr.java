@@ -1,4 +1,4 @@
-package dev.skein.overlay;
+package dev.skein.model;
 
 import java.net.Inet4Address;
 import java.net.InetAddress;

@@ -1,4 +1,4 @@
-package dev.skein.overlay;
+package dev.skein.model;
 
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -27,7 +27,8 @@ public final class NumericAddress {
     }
   }
 
-  static InetAddress of(byte[] bytes) {
+  /// The address with these 4 or 16 bytes.
+  public static InetAddress of(byte[] bytes) {
     try {
       return InetAddress.getByAddress(bytes);
     } catch (UnknownHostException e) {

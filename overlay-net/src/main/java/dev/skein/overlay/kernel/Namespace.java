@@ -1,0 +1,163 @@
+package dev.skein.overlay.kernel;
+
+import java.io.IOException;
+import java.nio.channels.DatagramChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/// A network namespace. Thread-safe; every method blocks, and all need root. A program that fails
+/// gives an [IOException] with its message.
+///
+/// Commands and scripts are passed as they are: build them only from numbers, parsed addresses and
+/// names of your own.
+///
+/// @param file opens the namespace
+public record Namespace(Path file) {
+
+  /// The namespace of this process.
+  public static final Namespace HOST =
+      new Namespace(Path.of("/proc/" + ProcessHandle.current().pid() + "/ns/net"));
+
+  /// Work for [Namespace#call].
+  @FunctionalInterface
+  public interface Action<T> {
+    T run() throws IOException;
+  }
+
+  /// Makes a namespace that lives in a file until [#delete], unless the file has one already.
+  public static Namespace create(Path file) throws IOException {
+    var namespace = new Namespace(file);
+    if (namespace.exists()) {
+      return namespace;
+    }
+    Files.createDirectories(file.getParent());
+    Files.write(file, new byte[0]);
+    return onOwnThread(
+        () -> {
+          NamespaceCalls.unshare();
+          NamespaceCalls.pin(file);
+          return namespace;
+        });
+  }
+
+  /// Whether the file holds a namespace.
+  public boolean exists() throws IOException {
+    try {
+      return Files.getAttribute(file, "unix:dev").equals(Files.getAttribute(HOST.file, "unix:dev"));
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  /// Removes the file. The kernel removes the namespace with its links soon after its last process
+  /// and socket.
+  public void delete() throws IOException {
+    if (exists()) {
+      NamespaceCalls.unpin(file);
+    }
+    Files.deleteIfExists(file);
+  }
+
+  /// Runs an action inside, typically to open a channel, which then stays in this namespace. The
+  /// action must start no thread or process: that would keep the namespace alive.
+  public <T> T call(Action<T> action) throws IOException {
+    if (equals(HOST)) {
+      return action.run();
+    }
+    // With its first socket the JDK starts threads and looks for IPv6; that must happen outside.
+    DatagramChannel.open().close();
+    return onOwnThread(
+        () -> {
+          NamespaceCalls.enter(file);
+          return action.run();
+        });
+  }
+
+  private static <T> T onOwnThread(Action<T> action) throws IOException {
+    var result = new CompletableFuture<T>();
+    Thread.ofPlatform()
+        .name("namespace")
+        .daemon()
+        .start(
+            () -> {
+              try {
+                result.complete(action.run());
+              } catch (IOException | RuntimeException | LinkageError e) {
+                result.completeExceptionally(e);
+              }
+            });
+    try {
+      return result.join();
+    } catch (CompletionException e) {
+      if (e.getCause() instanceof IOException failure) {
+        throw failure;
+      }
+      throw e;
+    }
+  }
+
+  /// Sets a kernel parameter such as `net.ipv4.ip_forward`, if the kernel has it.
+  public void sysctl(String name, String value) throws IOException {
+    sysctl(Map.of(name, value));
+  }
+
+  /// Sets those of the parameters that the kernel has and that differ.
+  public void sysctl(Map<String, String> values) throws IOException {
+    call(
+        () -> {
+          for (var entry : values.entrySet()) {
+            var parameter = Path.of("/proc/sys", entry.getKey().replace('.', '/'));
+            if (Files.exists(parameter)
+                && !Files.readAllLines(parameter).equals(List.of(entry.getValue()))) {
+              Files.writeString(parameter, entry.getValue());
+            }
+          }
+          return values;
+        });
+  }
+
+  /// Runs commands of `ip`, one a line, up to the first that fails. Returns their output.
+  public String ip(List<String> lines) throws IOException {
+    return batch("ip", lines);
+  }
+
+  /// Like [#ip], for `bridge`.
+  public String bridge(List<String> lines) throws IOException {
+    return batch("bridge", lines);
+  }
+
+  private String batch(String program, List<String> lines) throws IOException {
+    return lines.isEmpty() ? "" : feed(String.join("\n", lines) + "\n", program, "-batch", "-");
+  }
+
+  /// Applies an nftables script as one transaction. Returns its output.
+  public String nft(String script) throws IOException {
+    return feed(script + "\n", "nft", "-f", "-");
+  }
+
+  /// Runs a program inside and returns its output.
+  public String run(String... command) throws IOException {
+    return feed("", command);
+  }
+
+  /// Like [#run], with a standard input.
+  public String feed(String input, String... command) throws IOException {
+    return Programs.run(command[0], command(command), input);
+  }
+
+  /// The command line that runs a program inside.
+  public List<String> command(String... command) throws IOException {
+    var words = new ArrayList<>(List.of(command));
+    words.set(0, Programs.require(command[0]));
+    if (!equals(HOST)) {
+      words.addAll(0, List.of(Programs.require("nsenter"), "--net=" + file, "--"));
+    }
+    return words;
+  }
+}

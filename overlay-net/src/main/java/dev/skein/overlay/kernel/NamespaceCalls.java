@@ -1,0 +1,88 @@
+package dev.skein.overlay.kernel;
+
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.invoke.MethodHandle;
+import java.nio.file.Path;
+
+/// The system calls for network namespaces, which the JDK lacks. They act on the calling thread.
+final class NamespaceCalls {
+
+  private static final long CLONE_NEWNET = 0x40000000;
+  private static final long O_RDONLY_CLOEXEC = 0x80000;
+  private static final long MS_BIND = 0x1000;
+  private static final long MNT_DETACH_NOFOLLOW = 0x2 | 0x8;
+  private static final long ERRNO =
+      Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
+
+  /// Calls any of them: 64-bit Linux passes five numbers or pointers in registers, and a function
+  /// ignores those that it does not need.
+  @SuppressWarnings("restricted") // Calling C functions is what this class is for.
+  private static final MethodHandle FUNCTION =
+      Linker.nativeLinker()
+          .downcallHandle(
+              FunctionDescriptor.of(
+                  JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
+              Linker.Option.captureCallState("errno"));
+
+  private NamespaceCalls() {}
+
+  /// Moves the thread into a new namespace.
+  static void unshare() throws IOException {
+    call("unshare", CLONE_NEWNET);
+  }
+
+  /// Keeps the thread's namespace alive in an existing file.
+  static void pin(Path file) throws IOException {
+    call("mount", "/proc/thread-self/ns/net", file, "none", MS_BIND);
+  }
+
+  static void unpin(Path file) throws IOException {
+    call("umount2", file, MNT_DETACH_NOFOLLOW);
+  }
+
+  /// Moves the thread into a pinned namespace.
+  static void enter(Path file) throws IOException {
+    var descriptor = call("open", file, O_RDONLY_CLOEXEC);
+    try {
+      call("setns", descriptor, CLONE_NEWNET);
+    } finally {
+      call("close", descriptor);
+    }
+  }
+
+  /// @param arguments numbers, or objects that are passed as C strings
+  private static int call(String name, Object... arguments) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var words = new long[5];
+      for (var i = 0; i < arguments.length; i++) {
+        words[i] =
+            arguments[i] instanceof Number number
+                ? number.longValue()
+                : arena.allocateFrom(arguments[i].toString()).address();
+      }
+      var function = Linker.nativeLinker().defaultLookup().findOrThrow(name);
+      var state = arena.allocate(Linker.Option.captureStateLayout());
+      var result =
+          (int)
+              FUNCTION.invokeExact(
+                  function, state, words[0], words[1], words[2], words[3], words[4]);
+      if (result < 0) {
+        throw new IOException(
+            "%s(%s) failed with errno %d"
+                .formatted(name, arguments[0], state.get(JAVA_INT, ERRNO)));
+      }
+      return result;
+    } catch (IOException | RuntimeException | Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IllegalStateException("a C function threw", e);
+    }
+  }
+}

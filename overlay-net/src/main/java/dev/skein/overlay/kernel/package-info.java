@@ -1,0 +1,5 @@
+/// Drives the kernel's network: namespaces, and `ip`, `bridge` and `nft` in them.
+@NullMarked
+package dev.skein.overlay.kernel;
+
+import org.jspecify.annotations.NullMarked;

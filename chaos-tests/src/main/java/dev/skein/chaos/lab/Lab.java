@@ -10,6 +10,7 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.node.DirectoryTree;
+import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +34,7 @@ public final class Lab implements Cluster, AutoCloseable {
   private static final Path ROOTS = Path.of("/tmp");
   private static final String ROOT_PREFIX = "skein-lab";
   private static final String OWNER = "owner";
+  private static final String SANDBOX = "sandbox";
   private static final int LEADER_SECONDS = 2;
 
   private final DevCluster cluster;
@@ -42,6 +44,7 @@ public final class Lab implements Cluster, AutoCloseable {
   private final boolean owned;
   private volatile Consumer<String> notes = note -> {};
   private volatile @Nullable LabNode lastLeader;
+  private volatile @Nullable Sandbox sandbox;
 
   private Lab(DevCluster cluster, String launcher, boolean owned) {
     this.cluster = cluster;
@@ -53,6 +56,7 @@ public final class Lab implements Cluster, AutoCloseable {
   ///
   /// @param isolated whether each node has its own network and disk, which needs root
   /// @param clocks whether the daemons' clocks are adjustable, which needs libfaketime
+  /// @param containers whether the nodes get a [Sandbox], which needs root
   /// @param swarm the swarm's spec, in the format of Docker's API
   /// @param environment variables for each daemon
   public record Plan(
@@ -60,34 +64,40 @@ public final class Lab implements Cluster, AutoCloseable {
       int workers,
       boolean isolated,
       boolean clocks,
+      boolean containers,
       JsonObject swarm,
       Map<String, String> environment) {
 
     /// Isolated nodes with the swarm's defaults.
     public static Plan of(int managers, int workers) {
-      return new Plan(managers, workers, true, false, new JsonObject(), Map.of());
+      return new Plan(managers, workers, true, false, false, new JsonObject(), Map.of());
     }
 
     /// A copy with adjustable clocks.
     public Plan withClocks() {
-      return new Plan(managers, workers, isolated, true, swarm, environment);
+      return new Plan(managers, workers, isolated, true, containers, swarm, environment);
+    }
+
+    /// A copy whose nodes can run containers.
+    public Plan withContainers() {
+      return new Plan(managers, workers, isolated, clocks, true, swarm, environment);
     }
 
     /// A copy whose nodes have their own network and disk, or not.
     public Plan withIsolation(boolean own) {
-      return new Plan(managers, workers, own, clocks, swarm, environment);
+      return new Plan(managers, workers, own, clocks, containers, swarm, environment);
     }
 
     /// A copy with another spec of the swarm.
     public Plan withSwarm(JsonObject spec) {
-      return new Plan(managers, workers, isolated, clocks, spec, environment);
+      return new Plan(managers, workers, isolated, clocks, containers, spec, environment);
     }
 
     /// A copy with another variable for each daemon.
     public Plan with(String variable, String value) {
       var more = new HashMap<>(environment);
       more.put(variable, value);
-      return new Plan(managers, workers, isolated, clocks, swarm, Map.copyOf(more));
+      return new Plan(managers, workers, isolated, clocks, containers, swarm, Map.copyOf(more));
     }
   }
 
@@ -101,12 +111,15 @@ public final class Lab implements Cluster, AutoCloseable {
     Files.writeString(root.resolve(OWNER), self.pid() + " " + startOf(self));
     var lab = new Lab(clusterIn(root, launcher), launcher.toString(), true);
     try {
+      if (plan.containers()) {
+        lab.sandbox = Sandbox.create(root.resolve(SANDBOX));
+      }
       lab.cluster.up(
           plan.managers(),
           plan.workers(),
           plan.isolated(),
           plan.swarm(),
-          node -> environment(plan, node));
+          node -> lab.prepare(plan, node));
       for (var node : lab.cluster.nodes()) {
         if (plan.clocks()) {
           Clocks.reset(clock(node));
@@ -120,10 +133,13 @@ public final class Lab implements Cluster, AutoCloseable {
     return lab;
   }
 
-  private static Map<String, String> environment(Plan plan, DevNode node) {
+  private Map<String, String> prepare(Plan plan, DevNode node) throws IOException {
     var environment = new HashMap<>(plan.environment());
     if (plan.clocks()) {
       environment.putAll(Clocks.environment(clock(node)));
+    }
+    if (sandbox != null) {
+      environment.putAll(sandbox.add(node.name(), node.inside()));
     }
     return environment;
   }
@@ -156,8 +172,7 @@ public final class Lab implements Cluster, AutoCloseable {
       for (var root : roots) {
         var owner = root.resolve(OWNER);
         if (Files.exists(owner) && !lives(Files.readString(owner).split(" ", -1))) {
-          clusterIn(root, launcher).down();
-          DirectoryTree.delete(root);
+          remove(clusterIn(root, launcher));
         }
       }
     }
@@ -287,6 +302,11 @@ public final class Lab implements Cluster, AutoCloseable {
     return launchers.getOrDefault(node.name(), launcher);
   }
 
+  /// The registry, its image and the nodes' containerds, if the plan had containers.
+  public Optional<Sandbox> sandbox() {
+    return Optional.ofNullable(sandbox);
+  }
+
   /// The script that starts this lab's daemons.
   public String launcher() {
     return launcher;
@@ -341,8 +361,16 @@ public final class Lab implements Cluster, AutoCloseable {
   @Override
   public void close() throws IOException {
     if (owned) {
-      cluster.down();
-      DirectoryTree.delete(cluster.root());
+      remove(cluster);
     }
+  }
+
+  private static void remove(DevCluster cluster) throws IOException {
+    try {
+      cluster.down();
+    } finally {
+      Sandbox.remove(cluster.root().resolve(SANDBOX));
+    }
+    DirectoryTree.delete(cluster.root());
   }
 }

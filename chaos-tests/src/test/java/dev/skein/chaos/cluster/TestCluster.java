@@ -1,11 +1,13 @@
 package dev.skein.chaos.cluster;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -15,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +56,8 @@ public final class TestCluster
   private @Nullable Path root;
   private @Nullable Thread hook;
   private @Nullable String failed;
+  private boolean containers;
+  private @Nullable Sandbox sandbox;
 
   private TestCluster(int managers, int workers, int outsiders, List<String> initOptions) {
     this.managers = managers;
@@ -73,10 +78,26 @@ public final class TestCluster
     return new TestCluster(0, 0, count, List.of());
   }
 
+  /// Gives each node a containerd, and all a registry with an image. Skips the tests without root.
+  public TestCluster withContainers() {
+    containers = true;
+    return this;
+  }
+
+  /// The registry and the nodes' containerds, after [#withContainers].
+  public Sandbox sandbox() {
+    return Objects.requireNonNull(sandbox, "this cluster has no containers");
+  }
+
+  /// The full name of busybox in the registry.
+  public String image() {
+    return sandbox().image();
+  }
+
   @Override
   public void beforeAll(ExtensionContext context) throws Exception {
     root = Files.createTempDirectory(Path.of("/tmp"), "skt");
-    hook = new Thread(this::killNow, "kill-cluster");
+    hook = new Thread(this::abandon, "kill-cluster");
     Runtime.getRuntime().addShutdownHook(hook);
     try {
       start();
@@ -95,6 +116,10 @@ public final class TestCluster
   }
 
   private void start() throws Exception {
+    if (containers) {
+      assumeTrue(System.getProperty("user.name").equals("root"), "containerd is for root");
+      sandbox = Sandbox.create(requireRoot().resolve("sandbox"));
+    }
     add("m", managers);
     add("w", workers);
     add("n", outsiders);
@@ -127,6 +152,9 @@ public final class TestCluster
   private TestNode newNode(String name) throws IOException {
     var node = new TestNode(name, addressOf(all.size() + 1), requireRoot().resolve(name));
     all.add(node);
+    if (sandbox != null) {
+      sandbox.add(name, List.of()).forEach(node::useVariable);
+    }
     return node;
   }
 
@@ -324,6 +352,26 @@ public final class TestCluster
     System.err.println("whole logs: " + kept.toAbsolutePath());
   }
 
+  /// Removes what would outlive a JVM that is ended in the middle of a story.
+  private void abandon() {
+    try {
+      removeNodes();
+    } catch (Exception e) {
+      System.err.println("left behind in " + root + ": " + e);
+    }
+  }
+
+  private void removeNodes() throws Exception {
+    killNow();
+    try {
+      for (var node : all) {
+        node.remove();
+      }
+    } finally {
+      Sandbox.remove(requireRoot().resolve("sandbox"));
+    }
+  }
+
   private void killNow() {
     for (var node : all) {
       try {
@@ -337,10 +385,7 @@ public final class TestCluster
   @Override
   public void afterAll(ExtensionContext context) throws Exception {
     var directory = requireRoot();
-    killNow();
-    for (var node : all) {
-      node.remove();
-    }
+    removeNodes();
     Await.until("nothing is left behind", READY, () -> Leftovers.requireNone(directory));
     Files.delete(directory);
     if (network != null) {

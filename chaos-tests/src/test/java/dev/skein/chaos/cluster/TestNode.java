@@ -33,6 +33,7 @@ public final class TestNode {
   private static final Pattern NODE_ID = Pattern.compile("node_id: \"(\\w+)\"");
 
   private final DevNode node;
+  private final Map<String, String> variables = new HashMap<>(Map.of("SKEIN_NO_BUILD", "1"));
   private List<String> options = List.of();
   private Path program = Launcher.script();
   private @Nullable Process process;
@@ -100,6 +101,11 @@ public final class TestNode {
     options = List.of(flags);
   }
 
+  /// Sets a variable for the daemon, from its next start on.
+  public void useVariable(String name, String value) {
+    variables.put(name, value);
+  }
+
   /// Uses another build of the daemon from its next start on.
   ///
   /// @param launcher that build's `skein` script
@@ -121,7 +127,7 @@ public final class TestNode {
 
   /// Starts the daemon without waiting for it.
   public void launch() throws IOException {
-    var environment = new HashMap<>(Map.of("SKEIN_NO_BUILD", "1"));
+    var environment = new HashMap<>(variables);
     if (Files.exists(clock())) {
       environment.putAll(Clocks.environment(clock()));
     }

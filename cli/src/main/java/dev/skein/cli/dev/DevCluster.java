@@ -21,7 +21,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -124,16 +123,17 @@ public final class DevCluster {
     up(managers, workers, isolated, new JsonObject(), node -> Map.of());
   }
 
+  /// Prepares a node whose network exists and whose daemon does not run yet.
+  @FunctionalInterface
+  public interface Setup {
+    /// Returns the variables for the node's daemon.
+    Map<String, String> prepare(DevNode node) throws IOException;
+  }
+
   /// As the shorter form, with more settings.
   ///
   /// @param spec the swarm's spec, in the format of Docker's API
-  /// @param environment variables for a node's daemon
-  public void up(
-      int managers,
-      int workers,
-      boolean isolated,
-      JsonObject spec,
-      Function<DevNode, Map<String, String>> environment)
+  public void up(int managers, int workers, boolean isolated, JsonObject spec, Setup setup)
       throws IOException {
     if (!nodes().isEmpty()) {
       throw new FailureException(
@@ -145,7 +145,7 @@ public final class DevCluster {
       var name = i <= managers ? "m" + i : "w" + (i - managers);
       nodes.add(new DevNode(name, network + i, root.resolve(name)));
     }
-    make(nodes, isolated, environment);
+    make(nodes, isolated, setup);
     var first = nodes.getFirst();
     try (var client = first.client()) {
       client.post("/swarm/init", initRequest(first, spec));
@@ -171,9 +171,7 @@ public final class DevCluster {
     throw new IOException("no network of 127.77.0.0/16 is free");
   }
 
-  private void make(
-      List<DevNode> nodes, boolean isolated, Function<DevNode, Map<String, String>> environment)
-      throws IOException {
+  private void make(List<DevNode> nodes, boolean isolated, Setup setup) throws IOException {
     Files.createDirectories(root);
     var isolation = Isolation.of(root);
     if (isolated) {
@@ -184,10 +182,11 @@ public final class DevCluster {
       isolation.create();
     }
     for (var node : nodes) {
-      node.create(environment.apply(node));
+      node.create(Map.of());
       if (isolated) {
         isolation.add(node);
       }
+      node.create(setup.prepare(node));
       start(node);
     }
     for (var node : nodes) {

@@ -3,7 +3,6 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -13,20 +12,21 @@ import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogPolicy;
 import dev.skein.worker.runtime.os.Awaiting;
+import dev.skein.worker.sandbox.Layers;
+import dev.skein.worker.sandbox.PrivateContainerd;
+import dev.skein.worker.sandbox.PrivateRegistry;
+import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /// A containerd and a registry of their own, with a runtime on them. Leaves nothing behind, and
 /// checks that.
@@ -34,13 +34,9 @@ final class ContainerLab {
 
   static final Duration LIMIT = Duration.ofMinutes(2);
 
-  private static final List<String> APPLETS =
-      List.of(
-          "sh", "sleep", "cat", "id", "env", "pwd", "hostname", "echo", "head", "tail", "touch");
-
   final Path directory = Files.createTempDirectory("skein-container");
   final String daemonId = "test-" + UUID.randomUUID();
-  final TestRegistry registry;
+  final PrivateRegistry registry;
 
   /// `busybox`, which names no command of its own.
   final String image;
@@ -48,29 +44,18 @@ final class ContainerLab {
   /// Its one layer.
   final Path layer;
 
-  private @Nullable Process containerd;
+  final PrivateContainerd containerd;
   private ContainerRuntime runtime;
 
   ContainerLab() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "containerd is for root");
-    registry = new TestRegistry(directory.resolve("registry"), false);
     try {
-      layer = layer();
-      image = registry.push("busybox", "1", Map.of(), List.of(layer));
-      Files.writeString(
-          directory.resolve("containerd.toml"),
-          """
-          version = 2
-          root = "%1$s/root"
-          state = "%1$s/state"
-          disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.devmapper"]
-          [grpc]
-          address = "%1$s/containerd.sock"
-          [timeouts]
-          "io.containerd.timeout.shim.load" = "60s"
-          """
-              .formatted(directory));
-      containerd = startContainerd();
+      var sandbox = Sandbox.create(directory);
+      registry = sandbox.registry();
+      layer = sandbox.layer();
+      image = sandbox.image();
+      sandbox.add("node", List.of());
+      containerd = sandbox.containerd("node");
       runtime = open();
     } catch (Exception e) {
       end();
@@ -78,21 +63,13 @@ final class ContainerLab {
     }
   }
 
-  Process startContainerd() throws Exception {
-    var log = directory.resolve("containerd.log");
-    var started =
-        TestProcess.start(
-            log, "containerd", "--config", directory.resolve("containerd.toml").toString());
-    var engine = new Engine(List.of(directory.resolve("containerd.sock")), "test");
-    containerd = started;
-    TestProcess.await(started, log, () -> engine.missing().isEmpty());
-    engine.close();
-    return started;
+  void startContainerd() throws IOException {
+    containerd.server().start();
   }
 
   /// Kills containerd; its containers run on.
-  void killContainerd() throws InterruptedException {
-    Objects.requireNonNull(containerd).destroyForcibly().waitFor();
+  void killContainerd() throws IOException {
+    containerd.server().kill();
   }
 
   ContainerRuntimeConfig config() {
@@ -100,7 +77,7 @@ final class ContainerLab {
         directory.resolve("tasks"),
         daemonId,
         LogPolicy.DEFAULT,
-        List.of(directory.resolve("containerd.sock")),
+        List.of(containerd.socket()),
         directory.resolve("docker.json"));
   }
 
@@ -148,31 +125,10 @@ final class ContainerLab {
     return task.started().orElseThrow().main().pid();
   }
 
-  /// The files of a small Linux, packed.
-  private Path layer() throws Exception {
-    var files = Files.createDirectories(directory.resolve("files"));
-    var programs = Files.createDirectories(files.resolve("bin"));
-    Files.copy(Path.of("/usr/bin/busybox"), programs.resolve("busybox"));
-    Files.setPosixFilePermissions(
-        programs.resolve("busybox"), PosixFilePermissions.fromString("rwxr-xr-x"));
-    for (var applet : APPLETS) {
-      Files.createSymbolicLink(programs.resolve(applet), Path.of("busybox"));
-    }
-    Files.createDirectories(files.resolve("etc"));
-    Files.writeString(
-        files.resolve("etc/passwd"),
-        "root:x:0:0:root:/root:/bin/sh\nweb:x:1000:1001:web:/home/web:/bin/sh\n");
-    Files.writeString(
-        files.resolve("etc/group"), "root:x:0:\nweb:x:1001:\nlogs:x:7:web\ntape:x:26:\n");
-    return pack(files, "base");
-  }
-
   /// Packs a directory as a layer.
   Path pack(Path files, String name) throws Exception {
-    var layer = directory.resolve(name + ".tar");
-    var command = List.of("tar", "--owner=0", "--group=0", "-cf", layer.toString(), ".");
-    assertThat(new ProcessBuilder(command).directory(files.toFile()).start().waitFor()).isZero();
-    return layer;
+    return Files.move(
+        Layers.pack(files), directory.resolve(name + ".tar"), StandardCopyOption.REPLACE_EXISTING);
   }
 
   static TaskSpec task(String id, String image, String... command) {
@@ -211,7 +167,11 @@ final class ContainerLab {
     await(() -> lines(id).contains(line));
   }
 
-  static void await(TestProcess.Check check) throws Exception {
+  interface Check {
+    boolean holds() throws Exception;
+  }
+
+  static void await(Check check) throws Exception {
     var held =
         Awaiting.until(
             LIMIT,
@@ -243,11 +203,6 @@ final class ContainerLab {
   }
 
   private void end() throws Exception {
-    if (containerd != null) {
-      containerd.destroy();
-      containerd.waitFor();
-    }
-    registry.close();
-    FileTree.delete(directory);
+    Sandbox.remove(directory);
   }
 }

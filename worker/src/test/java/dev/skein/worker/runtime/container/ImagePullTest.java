@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -177,7 +178,7 @@ class ImagePullTest {
 
   @Test
   void aNodeThatIsLoggedInPullsFromALockedRegistry() throws Exception {
-    try (var locked = new TestRegistry(lab.directory.resolve("locked"), true)) {
+    try (var locked = new PrivateRegistry(lab.directory.resolve("locked"), true)) {
       var image = locked.push("private", "1", Map.of("Cmd", List.of("echo", "in")), layers());
       assertThatThrownBy(() -> lab.run(ContainerLab.task("stranger", image)))
           .hasMessageContaining("docker login");
@@ -185,7 +186,7 @@ class ImagePullTest {
       Files.writeString(
           lab.config().dockerConfig(),
           "{\"auths\": {\"%s\": {\"auth\": \"%s\"}}}"
-              .formatted(locked.host(), TestRegistry.login()));
+              .formatted(locked.host(), PrivateRegistry.login()));
       assertThat(says("friend", image)).containsExactly("in");
     }
   }

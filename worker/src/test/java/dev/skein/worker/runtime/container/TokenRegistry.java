@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -17,14 +18,14 @@ final class TokenRegistry implements AutoCloseable {
 
   private static final int PORTION_BYTES = 100_000;
 
-  private final TestRegistry registry;
+  private final PrivateRegistry registry;
   private final HttpServer server;
   private final Set<String> begun = ConcurrentHashMap.newKeySet();
 
   /// How often somebody has asked for a token.
   final AtomicInteger tokens = new AtomicInteger();
 
-  TokenRegistry(TestRegistry registry) throws IOException {
+  TokenRegistry(PrivateRegistry registry) throws IOException {
     this.registry = registry;
     server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext("/token", this::token);

@@ -1,4 +1,4 @@
-package dev.skein.worker.runtime.container;
+package dev.skein.worker.sandbox;
 
 import com.google.gson.Gson;
 import java.io.IOException;
@@ -13,13 +13,16 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
 /// A registry of its own: Debian's docker-registry on a free port of this machine.
-final class TestRegistry implements AutoCloseable {
+public final class PrivateRegistry implements AutoCloseable {
 
   private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
   private static final String INDEX = "application/vnd.oci.image.index.v1+json";
@@ -32,52 +35,50 @@ final class TestRegistry implements AutoCloseable {
   private final boolean locked;
   private final String host;
   private final HttpClient client = HttpClient.newHttpClient();
-  private Process process;
+  private final Server server;
 
   /// @param directory for the registry's files
   /// @param locked whether only those may use it who log in
-  TestRegistry(Path directory, boolean locked) throws Exception {
+  public PrivateRegistry(Path directory, boolean locked) throws IOException {
     this.directory = Files.createDirectories(directory);
     this.locked = locked;
     try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       host = "127.0.0.1:" + socket.getLocalPort();
     }
+    server = serve(directory, List.of());
+  }
+
+  /// Starts a server of this registry's images at [#host], in a network namespace.
+  Server serve(Path own, List<String> inside) throws IOException {
     var auth = "";
     if (locked) {
       Files.writeString(directory.resolve("accounts"), ACCOUNT);
       auth = "auth: {htpasswd: {realm: test, path: %s}}\n".formatted(directory.resolve("accounts"));
     }
-    Files.writeString(
-        directory.resolve("config.yml"),
+    var config =
         """
         version: 0.1
-        log: {level: error}
+        log: {level: info}
         storage: {filesystem: {rootdirectory: %s}}
         http: {addr: %s}
         %s\
         """
-            .formatted(directory.resolve("data"), host, auth));
-    process = start();
+            .formatted(directory.resolve("data"), host, auth);
+    return Server.create(own, config, "listening on", inside, "docker-registry", "serve");
   }
 
-  /// Starts the server, again after [#stop].
-  Process start() throws Exception {
-    process =
-        TestProcess.start(
-            directory.resolve("log"),
-            "docker-registry",
-            "serve",
-            directory.resolve("config.yml").toString());
-    TestProcess.await(process, directory.resolve("log"), () -> get("/v2/").statusCode() > 0);
-    return process;
+  /// Starts the server again after [#stop].
+  public void start() throws IOException {
+    server.start();
   }
 
-  void stop() {
-    process.destroyForcibly().onExit().join();
+  /// Kills the server.
+  public void stop() throws IOException {
+    server.kill();
   }
 
   /// `HOST:PORT`.
-  String host() {
+  public String host() {
     return host;
   }
 
@@ -91,25 +92,30 @@ final class TestRegistry implements AutoCloseable {
   }
 
   /// `skein:secret` in base64.
-  static String login() {
+  public static String login() {
     return "c2tlaW46c2VjcmV0";
   }
 
-  private HttpResponse<byte[]> get(String path) throws IOException, InterruptedException {
-    return client.send(request(path).build(), BodyHandlers.ofByteArray());
+  private static String digest(byte[] bytes) {
+    try {
+      return "sha256:"
+          + HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError(e);
+    }
   }
 
   /// Stores an image as `NAME:TAG` and returns its full name.
   ///
   /// @param config of its containers, as the image specification has it
-  /// @param layers packed by [ContainerLab#pack]
-  String push(String name, String tag, Map<String, Object> config, List<Path> layers)
-      throws Exception {
+  /// @param layers packed by [Layers#pack]
+  public String push(String name, String tag, Map<String, Object> config, List<Path> layers)
+      throws IOException {
     var digests = new ArrayList<String>();
     var packed = new ArrayList<Map<String, Object>>();
     for (var layer : layers) {
       var bytes = Files.readAllBytes(layer);
-      digests.add(ContentStore.digest(bytes));
+      digests.add(digest(bytes));
       packed.add(blob(name, "application/vnd.oci.image.layer.v1.tar", bytes));
     }
     var image = new LinkedHashMap<String, Object>();
@@ -132,7 +138,7 @@ final class TestRegistry implements AutoCloseable {
   }
 
   private Map<String, Object> manifest(
-      String name, String tag, String type, Map<String, Object> content) throws Exception {
+      String name, String tag, String type, Map<String, Object> content) throws IOException {
     var document = new LinkedHashMap<>(content);
     document.put("schemaVersion", 2);
     document.put("mediaType", type);
@@ -144,28 +150,26 @@ final class TestRegistry implements AutoCloseable {
     return descriptor(type, bytes);
   }
 
-  private Map<String, Object> blob(String name, String type, byte[] bytes) throws Exception {
+  private Map<String, Object> blob(String name, String type, byte[] bytes) throws IOException {
     var upload =
         send(request("/v2/" + name + "/blobs/uploads/").POST(BodyPublishers.noBody()))
             .headers()
             .firstValue("Location")
             .orElseThrow();
-    send(
-        request(upload + "&digest=" + ContentStore.digest(bytes))
-            .PUT(BodyPublishers.ofByteArray(bytes)));
+    send(request(upload + "&digest=" + digest(bytes)).PUT(BodyPublishers.ofByteArray(bytes)));
     return descriptor(type, bytes);
   }
 
   private static Map<String, Object> descriptor(String type, byte[] bytes) {
     var descriptor = new LinkedHashMap<String, Object>();
     descriptor.put("mediaType", type);
-    descriptor.put("digest", ContentStore.digest(bytes));
+    descriptor.put("digest", digest(bytes));
     descriptor.put("size", bytes.length);
     return descriptor;
   }
 
-  private HttpResponse<byte[]> send(HttpRequest.Builder request) throws Exception {
-    var answer = client.send(request.build(), BodyHandlers.ofByteArray());
+  private HttpResponse<byte[]> send(HttpRequest.Builder request) throws IOException {
+    var answer = client.sendAsync(request.build(), BodyHandlers.ofByteArray()).join();
     if (answer.statusCode() / 100 != 2) {
       throw new IOException(answer + ": " + new String(answer.body(), StandardCharsets.UTF_8));
     }
@@ -173,19 +177,19 @@ final class TestRegistry implements AutoCloseable {
   }
 
   /// What it was asked for.
-  String log() throws IOException {
-    return Files.readString(directory.resolve("log"));
+  public String log() throws IOException {
+    return server.log();
   }
 
   /// Where the registry keeps a blob.
-  Path file(String digest) {
+  public Path file(String digest) {
     var hash = digest.substring("sha256:".length());
     return directory.resolve(
         "data/docker/registry/v2/blobs/sha256/" + hash.substring(0, 2) + "/" + hash + "/data");
   }
 
   @Override
-  public void close() {
+  public void close() throws IOException {
     stop();
     client.close();
   }

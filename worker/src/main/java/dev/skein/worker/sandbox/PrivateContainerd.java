@@ -1,0 +1,40 @@
+package dev.skein.worker.sandbox;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/// A containerd that keeps everything in one directory. Needs root.
+public record PrivateContainerd(Server server) {
+
+  /// Starts one.
+  ///
+  /// @param inside a command prefix that enters a network namespace, or none
+  static PrivateContainerd create(Path directory, List<String> inside) throws IOException {
+    var config =
+        """
+        version = 2
+        root = "%1$s/root"
+        state = "%1$s/state"
+        disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.devmapper", "io.containerd.internal.v1.opt"]
+        [grpc]
+        address = "%1$s/containerd.sock"
+        [timeouts]
+        "io.containerd.timeout.shim.load" = "60s"
+        """
+            .formatted(directory);
+    return new PrivateContainerd(
+        Server.create(directory, config, "successfully booted", inside, "containerd", "--config"));
+  }
+
+  public Path socket() {
+    return server.directory().resolve("containerd.sock");
+  }
+
+  /// The shims: each is the parent of one container.
+  public List<ProcessHandle> shims() {
+    return Server.withArgument(socket()).stream()
+        .filter(process -> process.info().command().orElse("").contains("containerd-shim"))
+        .toList();
+  }
+}

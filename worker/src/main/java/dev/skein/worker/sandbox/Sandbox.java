@@ -1,0 +1,65 @@
+package dev.skein.worker.sandbox;
+
+import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/// All that nodes need to run containers: a registry with an image, and a containerd for each.
+///
+/// @param image the full name of busybox in the registry; it has no command of its own
+/// @param layer that image's one layer, to build others on
+public record Sandbox(Path directory, PrivateRegistry registry, String image, Path layer) {
+
+  /// Starts the registry. Call [#remove] at the end, also if this fails.
+  ///
+  /// @param directory a short path, since sockets are made below it
+  public static Sandbox create(Path directory) throws IOException {
+    var registry = new PrivateRegistry(directory.resolve("registry"), false);
+    var layer = Layers.busybox(directory.resolve("busybox"));
+    var image = registry.push("busybox", "1", Map.of(), List.of(layer));
+    return new Sandbox(directory, registry, image, layer);
+  }
+
+  /// Starts a node's containerd, and returns the variables that lead its daemon there.
+  ///
+  /// @param inside a command prefix that enters the node's network namespace, where the registry
+  ///     then answers too; none if the node has no namespace
+  public Map<String, String> add(String node, List<String> inside) throws IOException {
+    if (!inside.isEmpty()) {
+      registry.serve(registryOf(node).directory(), inside);
+    }
+    var containerd = PrivateContainerd.create(directory.resolve(node), inside);
+    return Map.of(ContainerRuntimeConfig.SOCKET_VARIABLE, containerd.socket().toString());
+  }
+
+  /// A node's containerd.
+  public PrivateContainerd containerd(String node) {
+    return new PrivateContainerd(new Server(directory.resolve(node)));
+  }
+
+  /// The registry's server in a node's network namespace.
+  public Server registryOf(String node) {
+    return new Server(directory.resolve(node + "-registry"));
+  }
+
+  /// Kills the servers of a sandbox and removes its directory, if it exists. Remove the containers
+  /// first.
+  public static void remove(Path directory) throws IOException {
+    if (!Files.exists(directory)) {
+      return;
+    }
+    try (var parts = Files.newDirectoryStream(directory)) {
+      for (var part : parts) {
+        var server = new Server(part);
+        if (server.exists()) {
+          server.kill();
+        }
+      }
+    }
+    FileTree.delete(directory);
+  }
+}

@@ -25,6 +25,7 @@ import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.dev.Isolation;
+import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -71,16 +72,19 @@ final class Gate {
   private final Path launcher;
   private final Path directory;
   private final long seed;
+  private final boolean crowd;
   private final Consumer<String> says;
   private final Matrix matrix = new Matrix();
 
   /// @param launcher the `skein` script of the build under test
   /// @param directory for the remains of a failing run
+  /// @param crowd whether many replicas come and go after the last fault
   /// @param says receives the log, line by line
-  Gate(Path launcher, Path directory, long seed, Consumer<String> says) {
+  Gate(Path launcher, Path directory, long seed, boolean crowd, Consumer<String> says) {
     this.launcher = launcher;
     this.directory = directory;
     this.seed = seed;
+    this.crowd = crowd;
     this.says = says;
   }
 
@@ -115,6 +119,9 @@ final class Gate {
     var plan = Lab.Plan.of(3, workers).withIsolation(isolated.isEmpty());
     if (Clocks.available()) {
       plan = plan.withClocks();
+    }
+    if (isolated.isEmpty() && Sandbox.isAvailable()) {
+      plan = plan.withContainers();
     }
     var swarm = new JsonObject();
     swarm.add("Raft", JsonParser.parseString("{\"SnapshotInterval\": 2000}"));
@@ -171,7 +178,9 @@ final class Gate {
       while (steps.hasNext()) {
         inject(lab, steps.next(), workload, monitor, mesh, random);
       }
-      new ManyReplicas(lab, workload, mesh, matrix).comeAndGo();
+      if (crowd) {
+        new ManyReplicas(lab, workload, mesh, matrix).comeAndGo();
+      }
       workload.stopClients();
       var all = new ArrayList<Verdict>();
       if (!workload.awaitWatchers(SOON)) {

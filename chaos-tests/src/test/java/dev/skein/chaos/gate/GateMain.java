@@ -1,6 +1,7 @@
 package dev.skein.chaos.gate;
 
 import dev.skein.chaos.gate.GatePlan.Step;
+import dev.skein.chaos.sabotage.Defect;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -18,12 +19,12 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// `gate [--short] [--for 2h] [--seed S] [--upgrade-to SCRIPT]`: exits with 0 only if every
-/// invariant held under every fault and every sabotage was caught.
+/// `gate [--short] [--for 2h] [--seed S] [--only REGEX] [--upgrade-to SCRIPT]`: exits with 0 only
+/// if every invariant held under every fault and every sabotage was caught.
 public final class GateMain {
 
   private static final String USAGE =
-      "usage: gate [--short] [--for DURATION] [--seed S] [--upgrade-to SCRIPT]";
+      "usage: gate [--short] [--for DURATION] [--seed S] [--only REGEX] [--upgrade-to SCRIPT]";
 
   private static final String OPTIONS =
       """
@@ -32,6 +33,7 @@ public final class GateMain {
         --short              some faults only, in four minutes
         --for DURATION       one fault after the other until the time is over: 90s, 30m, 2h
         --seed S             the order and the targets of the faults, to repeat a run
+        --only REGEX         only the rows whose name or fault contains it; no crowd, no sabotage
         --upgrade-to SCRIPT  a rolling change to the build of another checkout's skein script too
 
       Ends with 0 if every invariant held and every sabotage was caught, with 1 if something was
@@ -44,7 +46,11 @@ public final class GateMain {
 
   /// The parsed command line.
   private record Options(
-      boolean brief, @Nullable Duration longest, long seed, @Nullable Path upgrade) {}
+      boolean brief,
+      @Nullable Duration longest,
+      long seed,
+      @Nullable Path upgrade,
+      @Nullable Pattern only) {}
 
   private GateMain() {}
 
@@ -73,6 +79,7 @@ public final class GateMain {
     Duration longest = null;
     var seed = ThreadLocalRandom.current().nextLong(1, 1_000_000);
     Path upgrade = null;
+    Pattern only = null;
     var rest = new ArrayDeque<>(List.of(words));
     while (!rest.isEmpty()) {
       var word = rest.remove();
@@ -83,6 +90,7 @@ public final class GateMain {
       var value = rest.isEmpty() ? "" : rest.remove();
       switch (word) {
         case "--for" -> longest = duration(value);
+        case "--only" -> only = Pattern.compile(value);
         case "--seed" -> {
           if (!value.matches("[0-9]{1,18}")) {
             throw new IllegalArgumentException("--seed \"" + value + "\" is not a whole number");
@@ -99,7 +107,7 @@ public final class GateMain {
         default -> throw new IllegalArgumentException("unknown word \"" + word + "\"");
       }
     }
-    return new Options(brief, longest, seed, upgrade);
+    return new Options(brief, longest, seed, upgrade, only);
   }
 
   private static Duration duration(String text) {
@@ -137,12 +145,22 @@ public final class GateMain {
       if (options.upgrade() != null) {
         rows.add(Row.upgrade(options.upgrade().toString()));
       }
+      var only = options.only();
+      if (only != null) {
+        rows.removeIf(row -> !only.matcher(row.name() + " " + row.fault()).find());
+        if (GatePlan.of(rows, options.brief(), options.seed()).steps().isEmpty()) {
+          throw new IllegalArgumentException("--only \"" + only + "\" matches no row of this run");
+        }
+      }
       var result =
-          new Gate(top.resolve("skein"), directory, options.seed(), says)
+          new Gate(top.resolve("skein"), directory, options.seed(), only == null, says)
               .run(options.brief() ? 2 : 3, steps(rows, options));
       says.accept("");
       says.accept(result.matrix().text(result.verdicts()));
-      var controls = SabotageTally.run(top.resolve("skein"), directory, options.seed(), says);
+      var controls =
+          only != null
+              ? new SabotageTally(List.of(), List.of(), List.of(Defect.values()))
+              : SabotageTally.run(top.resolve("skein"), directory, options.seed(), says);
       var ending = ExitSummary.of(result, controls);
       ending.leftOut().ifPresent(says);
       says.accept(ending.last());

@@ -106,6 +106,7 @@ public final class SabotageRun {
         plan.workers(),
         Isolation.missing().isEmpty(),
         plan.clocks(),
+        false,
         plan.swarm(),
         plan.environment());
   }

@@ -7,12 +7,21 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /// All that nodes need to run containers: a registry with an image, and a containerd for each.
 ///
 /// @param image the full name of busybox in the registry; it has no command of its own
 /// @param layer that image's one layer, to build others on
 public record Sandbox(Path directory, PrivateRegistry registry, String image, Path layer) {
+
+  /// Whether this process is root's, and the packages containerd, docker-registry and
+  /// busybox-static are installed.
+  public static boolean isAvailable() {
+    return "root".equals(System.getProperty("user.name"))
+        && Stream.of("containerd", "docker-registry", "busybox")
+            .allMatch(program -> Files.isExecutable(Path.of("/usr/bin", program)));
+  }
 
   /// Starts the registry. Call [#remove] at the end, also if this fails.
   ///

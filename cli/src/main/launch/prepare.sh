@@ -15,7 +15,8 @@ find_jdk || { echo "prepare.sh: no JDK 25 found: install one, or set SKEIN_JAVA_
 
 gson=$(ls "$target"/lib/gson-*.jar)
 picocli=$(ls "$target"/lib/picocli-*.jar)
-client_jars=$target/skein-cli.jar:$gson:$picocli
+model=$(ls "$target"/lib/skein-proto-*.jar)
+client_jars=$target/skein-cli.jar:$gson:$picocli:$model
 "$java" -cp "$picocli" "$here/AddStackMaps.java" "$picocli"
 # Netty makes a provider of Bouncy Castle's wherever it finds one, which costs a start a tenth of a
 # second. Certificates are made without.
@@ -36,7 +37,7 @@ keep() {
   fi
 }
 
-client_cache=$target/client-$(hash "$target/skein-cli.jar" "$gson" "$picocli").aot
+client_cache=$target/client-$(hash "$target/skein-cli.jar" "$gson" "$picocli" "$model").aot
 # shellcheck disable=SC2086 # Flags are words.
 "$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.terminal=true -cp "$client_jars" \
   dev.skein.cli.train.Train >/dev/null 2>&1 || true

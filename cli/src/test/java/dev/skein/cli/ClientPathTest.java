@@ -7,6 +7,7 @@ import com.google.gson.JsonParser;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import dev.skein.model.template.Template;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -69,7 +70,8 @@ class ClientPathTest {
                     Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                     "-Xlog:class+load",
                     "-cp",
-                    String.join(File.pathSeparator, classes, gson, picocli),
+                    String.join(
+                        File.pathSeparator, classes, gson, picocli, location(Template.class)),
                     "dev.skein.cli.Main",
                     "-H",
                     "unix:///nowhere/s",

@@ -6,7 +6,7 @@ import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.format.Template;
+import dev.skein.model.template.Template;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -7,7 +7,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
-import dev.skein.cli.format.TemplateException;
+import dev.skein.model.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

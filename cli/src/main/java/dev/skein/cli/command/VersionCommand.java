@@ -7,7 +7,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.format.Template;
+import dev.skein.model.template.Template;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

@@ -2,6 +2,8 @@ package dev.skein.cli.format;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import dev.skein.model.template.Template;
+import dev.skein.model.template.TemplateException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.model.template.Template;
+import dev.skein.model.template.TemplateException;
 import java.io.StringReader;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -158,5 +162,23 @@ class FormatTest {
     assertThat(Json.number(sequence.next(), "a", 0)).isEqualTo(1);
     assertThat(Json.number(sequence.next(), "a", 0)).isEqualTo(2);
     assertThat(sequence.next()).isNull();
+  }
+
+  @Test
+  void workAndOutputHaveLimits() {
+    assertThatThrownBy(() -> apply("{{range $.List}}".repeat(60) + "{{end}}".repeat(60)))
+        .hasMessageContaining("too many steps");
+    assertThatThrownBy(() -> apply("{{$x := .ID}}" + "{{$x = replace $x `` $x}}".repeat(9)))
+        .hasMessageContaining("longer than");
+    assertThatThrownBy(() -> apply("{{printf `%999999999d` 1}}"))
+        .hasMessageContaining("bad format");
+    assertThatThrownBy(() -> apply("{{" + "(".repeat(9_999))).hasMessageContaining("more than 100");
+  }
+
+  @Test
+  void callersAddFunctions() {
+    var template =
+        Template.parse("{{twice `a` | upper}}", true, Map.of("twice", text -> text + text));
+    assertThat(template.apply(new JsonObject())).isEqualTo("AA");
   }
 }

@@ -1,13 +1,21 @@
 package dev.skein.manager.template;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
+import dev.skein.model.template.Template;
+import dev.skein.model.template.TemplateException;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /// Expands the templates in a task's environment, host name, directory, command and arguments.
 ///
@@ -21,6 +29,10 @@ public final class TaskTemplates {
 
   /// Longer than any id, host name or platform.
   private static final String LONGEST = "x".repeat(256);
+
+  /// A label as a field. Unlike in Go, its name may contain dots and dashes.
+  private static final Pattern LABEL =
+      Pattern.compile("\\{\\{\\s*\\.Service\\.Labels\\.([^\\s|(`{}]+)\\s*}}");
 
   private TaskTemplates() {}
 
@@ -38,30 +50,84 @@ public final class TaskTemplates {
   /// @param labels the service's labels
   /// @throws TemplateException for the first invalid template, or if the texts could become too
   ///     long
-  public static void check(ContainerSpec spec, Map<String, String> labels)
-      throws TemplateException {
+  public static void check(ContainerSpec spec, Map<String, String> labels) {
+    var longest =
+        context(
+            Service.newBuilder().setSpec(ServiceSpec.newBuilder().putAllLabels(labels)).build(),
+            Node.getDefaultInstance(),
+            Task.getDefaultInstance());
+    lengthen(longest);
     var length = 0L;
     for (var text : texts(spec)) {
-      if (!Template.isTemplate(text)) {
-        continue;
-      }
-      length +=
-          Template.parse(text)
-              .expand(field -> LONGEST, key -> labels.getOrDefault(key, ""))
-              .length();
+      length += isTemplate(text) ? expand(text, longest).length() : 0;
       if (length > EXPANDED_MAX) {
         throw new TemplateException(
-            "the texts may become longer than %d characters".formatted(EXPANDED_MAX), 1);
+            "the texts may become longer than %d characters".formatted(EXPANDED_MAX), text, 0);
       }
     }
   }
 
+  private static void lengthen(JsonObject fields) {
+    for (var field : fields.entrySet()) {
+      if (field.getValue().isJsonPrimitive()) {
+        field.setValue(new JsonPrimitive(LONGEST));
+      } else if (!field.getKey().equals("Labels")) {
+        lengthen(field.getValue().getAsJsonObject());
+      }
+    }
+  }
+
+  private static boolean isTemplate(String text) {
+    return text.contains("{{");
+  }
+
+  private static String expand(String text, JsonObject context) {
+    var template =
+        Template.parse(LABEL.matcher(text).replaceAll("{{index .Service.Labels `$1`}}"), true);
+    // Without branches and computed texts, one trial at admission holds for every task.
+    if (!Set.of("index").containsAll(template.operations())) {
+      throw new TemplateException("a spec may use only fields, quoted texts and index", text, 0);
+    }
+    return template.apply(context);
+  }
+
+  /// The fields that a task's templates can name, as in Docker.
+  public static JsonObject context(Service service, Node node, Task task) {
+    var name = service.getSpec().getName();
+    var platform = node.getDescription().getPlatform();
+    var slot = task.getSlot() == 0 ? task.getNodeId() : Integer.toUnsignedString(task.getSlot());
+    var root = new JsonObject();
+    var ofService = add(root, "Service", Map.of("ID", service.getId(), "Name", name));
+    add(ofService, "Labels", service.getSpec().getLabelsMap());
+    var ofNode =
+        add(
+            root,
+            "Node",
+            Map.of("ID", node.getId(), "Hostname", node.getDescription().getHostname()));
+    add(
+        ofNode,
+        "Platform",
+        Map.of("OS", platform.getOs(), "Architecture", platform.getArchitecture()));
+    add(
+        root,
+        "Task",
+        Map.of("ID", task.getId(), "Name", name + "." + slot + "." + task.getId(), "Slot", slot));
+    return root;
+  }
+
+  private static JsonObject add(JsonObject parent, String name, Map<String, String> fields) {
+    var child = new JsonObject();
+    new TreeMap<>(fields).forEach(child::addProperty);
+    parent.add(name, child);
+    return child;
+  }
+
   /// The task's spec with all templates expanded.
   public static TaskSpec expanded(TaskSpec spec, Service service, Node node, Task task) {
-    if (texts(spec.getContainerSpec()).stream().noneMatch(Template::isTemplate)) {
+    if (texts(spec.getContainerSpec()).stream().noneMatch(TaskTemplates::isTemplate)) {
       return spec;
     }
-    var values = new Values(service, node, task);
+    var values = new Values(context(service, node, task));
     var container = spec.getContainerSpec().toBuilder();
     container.clearCommand().addAllCommand(values.in(spec.getContainerSpec().getCommandList()));
     container.clearArgs().addAllArgs(values.in(spec.getContainerSpec().getArgsList()));
@@ -71,41 +137,21 @@ public final class TaskTemplates {
     return spec.toBuilder().setContainerSpec(container).build();
   }
 
-  private record Values(Service service, Node node, Task task) {
+  private record Values(JsonObject context) {
     List<String> in(List<String> texts) {
       return texts.stream().map(this::in).toList();
     }
 
     String in(String text) {
-      if (!Template.isTemplate(text)) {
+      if (!isTemplate(text)) {
         return text;
       }
       try {
-        return Template.parse(text)
-            .expand(this::of, key -> service.getSpec().getLabelsOrDefault(key, ""));
+        return expand(text, context);
       } catch (TemplateException unreadable) {
         // Admission refuses invalid templates. If another version accepted one, keep its text.
         return text;
       }
-    }
-
-    private String of(Template.Field field) {
-      return switch (field) {
-        case SERVICE_ID -> service.getId();
-        case SERVICE_NAME -> service.getSpec().getName();
-        case NODE_ID -> node.getId();
-        case NODE_HOSTNAME -> node.getDescription().getHostname();
-        case NODE_OS -> node.getDescription().getPlatform().getOs();
-        case NODE_ARCHITECTURE -> node.getDescription().getPlatform().getArchitecture();
-        case TASK_ID -> task.getId();
-        case TASK_NAME -> "%s.%s.%s".formatted(service.getSpec().getName(), slot(), task.getId());
-        case TASK_SLOT -> slot();
-      };
-    }
-
-    /// The slot number, or the node id for a task of a global service, as in Docker.
-    private String slot() {
-      return task.getSlot() == 0 ? task.getNodeId() : Integer.toUnsignedString(task.getSlot());
     }
   }
 }

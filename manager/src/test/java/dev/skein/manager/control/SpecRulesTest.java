@@ -87,7 +87,7 @@ class SpecRulesTest {
             "restart-backoff of 4s is shorter than the restart delay of 5s",
             task -> task.getRestartPolicyBuilder().setMaxDelay(seconds(4))),
         wrong(
-            "ContainerSpec: unknown placeholder '.Task.Slott'",
+            "ContainerSpec: template: there is no field \"Slott\"",
             task -> container(task).addEnv("SLOT={{.Task.Slott}}")),
         wrong(
             "generic resource gpu=0 must be at least 1",

@@ -2,7 +2,6 @@ package dev.skein.manager.template;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.ContainerSpec;
@@ -89,18 +88,20 @@ class TemplateTest {
   @CsvSource(
       delimiter = ';',
       value = {
-        "{{.Task.Slott}}; unknown placeholder '.Task.Slott'; 3",
-        "ab{{ .Node.Labels.x }}; unknown placeholder '.Node.Labels.x'; 6",
-        "{{.Task.Slot; is not closed; 1",
-        "{{}}; unknown placeholder ''; 3",
-        "{{.Service.Labels.}}; unknown placeholder; 3",
-        "{{.Service.Labels.x | upper}}; unknown placeholder; 3",
-        "{{.Task.ID}}{{env \"HOME\"}}; unknown placeholder 'env \"HOME\"'; 15",
+        "{{.Task.Slott}}; no field \"Slott\"; 7",
+        "ab{{ .Node.Labels.x }}; no field \"Labels\"; 10",
+        "{{.Task.Slot; is not closed; 12",
+        "{{}}; want a value; 2",
+        "{{.Service.Labels.}}; want }}; 17",
+        "{{.Service.Labels.x | upper}}; only fields; 0",
+        "{{if .Task.ID}}{{end}}; only fields; 0",
+        "{{.Task.ID}}{{env \"HOME\"}}; unknown function \"env\"; 14",
       })
-  void aWrongPlaceholderIsPointedAt(String text, String problem, int column) {
-    var refusal = catchThrowableOfType(TemplateException.class, () -> Template.parse(text));
-    assertThat(refusal).hasMessageContaining(problem);
-    assertThat(refusal.column()).isEqualTo(column);
+  void aWrongPlaceholderIsPointedAt(String text, String problem, int offset) {
+    var spec = ContainerSpec.newBuilder().addArgs(text).build();
+    assertThatThrownBy(() -> TaskTemplates.check(spec, Map.of()))
+        .hasMessageContaining(problem)
+        .hasMessageEndingWith("\n  " + " ".repeat(offset) + "^");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -8,6 +9,8 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Options;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps managers of different versions from reading the same log differently. A program's feature
@@ -19,6 +22,10 @@ public final class Features {
   public static final int PROGRAM = Feature.getDescriptor().getValues().getLast().getNumber();
 
   private static final int BASE = Feature.FEATURE_BASE_VALUE;
+
+  /// The fields of each type that are new or can hold something new. Every write is checked, and
+  /// reflection is slow.
+  private static final Map<Descriptor, List<FieldDescriptor>> VERSIONED = new ConcurrentHashMap<>();
 
   private Features() {}
 
@@ -49,20 +56,20 @@ public final class Features {
 
   private static @Nullable String beyond(int level, Message message, String path) {
     var type = message.getDescriptorForType();
-    for (var number : message.getUnknownFields().asMap().keySet()) {
-      // Older programs wrote the fields that are reserved now.
-      if (!type.isReservedNumber(number)) {
-        return "field %d of %s".formatted(number, path.isEmpty() ? type.getName() : path);
+    if (!message.getUnknownFields().isEmpty()) {
+      for (var number : message.getUnknownFields().asMap().keySet()) {
+        // Older programs wrote the fields that are reserved now.
+        if (!type.isReservedNumber(number)) {
+          return "field %d of %s".formatted(number, path.isEmpty() ? type.getName() : path);
+        }
       }
     }
-    for (var set : message.getAllFields().entrySet()) {
-      var field = set.getKey();
-      var name = path.isEmpty() ? field.getName() : path + "." + field.getName();
-      if (needs(field) > level) {
-        return name;
-      }
-      var values = set.getValue() instanceof List<?> list ? list : List.of(set.getValue());
-      for (var value : values) {
+    for (var field : VERSIONED.computeIfAbsent(type, Features::versioned)) {
+      for (var value : values(message, field)) {
+        var name = path.isEmpty() ? field.getName() : path + "." + field.getName();
+        if (level < PROGRAM && needs(field) > level) {
+          return name;
+        }
         var newer =
             switch (value) {
               case Message inner -> beyond(level, inner, name);
@@ -76,6 +83,30 @@ public final class Features {
       }
     }
     return null;
+  }
+
+  private static List<?> values(Message message, FieldDescriptor field) {
+    if (field.isRepeated()) {
+      return (List<?>) message.getField(field);
+    }
+    return message.hasField(field) ? List.of(message.getField(field)) : List.of();
+  }
+
+  private static List<FieldDescriptor> versioned(Descriptor type) {
+    return type.getFields().stream()
+        .filter(field -> needs(field) > BASE || canGrow(field))
+        .toList();
+  }
+
+  private static boolean canGrow(FieldDescriptor field) {
+    return switch (field.getJavaType()) {
+      case ENUM -> true;
+      case MESSAGE ->
+          field.isMapField()
+              ? canGrow(field.getMessageType().findFieldByName("value"))
+              : !field.getMessageType().getFullName().startsWith("google.");
+      default -> false;
+    };
   }
 
   /// The level that introduced the field.

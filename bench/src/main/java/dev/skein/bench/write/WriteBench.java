@@ -77,6 +77,8 @@ public final class WriteBench {
             var micros = (processorSeconds(peer) - before) * 1e6 / (result.perSecond() * seconds);
             results.computeIfAbsent(key(peer, writers), _ -> new ArrayList<>()).add(result);
             costs.computeIfAbsent(key(peer, writers), _ -> new ArrayList<>()).add(micros);
+          } else if (round == -WARM_UP_ROUNDS) {
+            Figures.print(key(peer, writers) + ", cold", "%.0f/s".formatted(result.perSecond()));
           }
         }
       }

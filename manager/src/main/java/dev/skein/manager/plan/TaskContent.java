@@ -54,6 +54,9 @@ public final class TaskContent {
 
   /// Whether a change of its spec gives a service a new revision.
   public static boolean isNewRevision(ServiceSpec before, ServiceSpec after) {
+    if (revision(before).equals(revision(after))) {
+      return false; // Spares a scaling the canonical forms.
+    }
     return !before.getTaskTemplate().getPlacement().equals(after.getTaskTemplate().getPlacement())
         || !isSame(revision(before), revision(after));
   }

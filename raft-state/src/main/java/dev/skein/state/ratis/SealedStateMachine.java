@@ -119,6 +119,7 @@ final class SealedStateMachine extends BaseStateMachine {
   // exactly these states.
   @Override
   public void pause() {
+    files.expectSnapshot();
     makeDurable(SnapshotTakeover::syncReceived);
     getLifeCycle().transition(LifeCycle.State.PAUSING);
     getLifeCycle().transition(LifeCycle.State.PAUSED);

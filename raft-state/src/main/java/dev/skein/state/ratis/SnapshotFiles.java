@@ -43,6 +43,9 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   private final Sealer sealer;
   private volatile @Nullable Path directory;
 
+  /// Whether the directory is known to hold no snapshot.
+  private volatile boolean empty;
+
   SnapshotFiles(Sealer sealer) {
     this.sealer = sealer;
   }
@@ -58,6 +61,17 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
       }
     }
     super.init(storage);
+  }
+
+  /// Ratis asks for every entry, and would list the directory each time until there is a snapshot.
+  @Override
+  public @Nullable SingleFileSnapshotInfo getLatestSnapshot() {
+    return empty ? null : super.getLatestSnapshot();
+  }
+
+  /// Must be called before a snapshot appears in the directory.
+  void expectSnapshot() {
+    empty = false;
   }
 
   /// The latest snapshot in a directory, by the files' names.
@@ -82,6 +96,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   /// Writes a snapshot durably: sealed, synced, its digest first, then the rename that makes it
   /// count. Fails harmlessly when a snapshot from the leader replaced the directory meanwhile.
   void write(TermIndex at, MachineSnapshot snapshot) throws IOException {
+    expectSnapshot();
     Path target = getSnapshotFile(at.getTerm(), at.getIndex()).toPath();
     Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
     try {
@@ -119,6 +134,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   @Nullable TermIndex restore(ReplicatedMachine machine) throws IOException {
     SingleFileSnapshotInfo latest = loadLatestSnapshot();
     if (latest == null) {
+      empty = true;
       return null;
     }
     load(latest.getFile().getPath(), latest.getIndex(), machine, sealer);

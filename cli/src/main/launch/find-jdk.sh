@@ -15,3 +15,10 @@ find_jdk() {
   java=
   return 1
 }
+
+# As find_jdk, but ends the script if there is none.
+need_jdk() {
+  find_jdk && return
+  echo "skein: needs a JDK 25 and found none: install one (for example temurin-25-jdk), or set SKEIN_JAVA_HOME" >&2
+  exit 1
+}

@@ -11,3 +11,16 @@ daemon_flags="-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCP
   -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+ExitOnOutOfMemoryError $server_flags"
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable
   -Djdk.reflect.useNativeAccessorOnly=true'
+tool_flags="-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable -Xlog:all=error:stderr $server_flags"
+# Many sample tasks run on one machine.
+whoami_flags='-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx48m -Xss256k -XX:ReservedCodeCacheSize=16m
+  -XX:+ExitOnOutOfMemoryError -XX:-UsePerfData -Xlog:disable'
+
+# The class paths below $target. A package lists its libraries in a manifest: a cache needs them in the order of
+# its making, and a wildcard's order differs between file systems.
+all_jars="$target/skein-cli.jar:$target/lib/*"
+[ ! -f "$target/libraries.jar" ] || all_jars=$target/skein-cli.jar:$target/libraries.jar
+client_jars=$target/skein-cli.jar
+for jar in "$target"/lib/gson-* "$target"/lib/picocli-* "$target"/lib/skein-proto-*; do
+  client_jars=$client_jars:$jar
+done

@@ -35,7 +35,7 @@ class LauncherTest {
     Path launch = Files.createDirectories(checkout.resolve("cli/src/main/launch"));
     Files.copy(REPOSITORY.resolve("skein"), checkout.resolve("skein"));
     assertThat(checkout.resolve("skein").toFile().setExecutable(true)).isTrue();
-    for (String script : List.of("find-jdk.sh", "jvm-flags.sh")) {
+    for (String script : List.of("find-jdk.sh", "jvm-flags.sh", "build.sh", "run.sh")) {
       Files.copy(REPOSITORY.resolve("cli/src/main/launch/" + script), launch.resolve(script));
     }
     Files.writeString(checkout.resolve("pom.xml"), "");
@@ -45,10 +45,14 @@ class LauncherTest {
     Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"25.0.3\"\n");
     script(jdk.resolve("bin/java"), "echo \"java $*\"");
     Path target = Files.createDirectories(checkout.resolve("cli/target"));
-    Files.writeString(target.resolve("skein-cli.jar"), "");
+    Files.createDirectories(checkout.resolve("chaos-tests/target/lib"));
+    Files.createDirectories(target.resolve("lib"));
+    for (String jar : List.of("skein-cli.jar", "lib/gson-1.jar")) {
+      Files.createFile(target.resolve(jar));
+    }
     Files.writeString(
         target.resolve("launch.sh"),
-        "gson=g.jar\nclient_cache=\ndaemon_cache=\nbuilt_with='" + jdk + "/bin/java'\n");
+        "client_cache=\ndaemon_cache=\nbuilt_with='" + jdk + "/bin/java'\n");
   }
 
   private static void script(Path file, String body) throws IOException {
@@ -79,6 +83,7 @@ class LauncherTest {
             "skein",
             "cli/src/main/launch/find-jdk.sh",
             "cli/src/main/launch/jvm-flags.sh",
+            "cli/src/main/launch/train-daemon.sh",
             "cli/src/main/launch/prepare.sh")) {
       Result result =
           run(Path.of("/bin/sh"), Map.of(), "-n", REPOSITORY.resolve(script).toString());
@@ -93,7 +98,12 @@ class LauncherTest {
     assertThat(result.output())
         .contains("-XX:+UseSerialGC")
         .contains(
-            "-cp " + checkout + "/cli/target/skein-cli.jar:" + checkout + "/cli/target/lib/g.jar")
+            "-cp "
+                + checkout
+                + "/cli/target/skein-cli.jar:"
+                + checkout
+                + "/cli/target/lib/gson-1.jar")
+        .doesNotContain("lib/*")
         .endsWith("dev.skein.cli.Main node ls\n");
   }
 

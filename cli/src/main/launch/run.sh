@@ -1,0 +1,39 @@
+# Starts the JVM that suits the command. A launcher sets self, scripts, target, chaos, java and the names
+# of the caches, and then sources this.
+. "$scripts/jvm-flags.sh"
+
+# The command is the first word that is no option.
+command='' completing='' skip=''
+for word; do
+  case $skip:$word in
+    yes:*) skip= ;;
+    :__complete) completing=yes ;;
+    :-H | :--host | :--tlscacert | :--tlscert | :--tlskey) skip=yes ;;
+    :-*) ;;
+    *) command=$word && break ;;
+  esac
+done
+# The client completes every command except chaos.
+[ -z "$completing" ] || [ "$command" = chaos ] || command=__complete
+
+case $command in
+  daemon)
+    # More arenas would only keep what threads have freed.
+    export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
+    serializable='org.apache.ratis.**;java.lang.*;java.util.**;java.io.*;!*'
+    cache=$daemon_cache jars=$all_jars flags="$daemon_flags -Djdk.serialFilter=$serializable $SKEIN_DAEMON_JAVA_OPTS"
+    ;;
+  whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;
+  dev) cache='' jars=$all_jars flags=$tool_flags ;;
+  chaos) cache='' jars="$all_jars:$chaos/classes:$chaos/lib/*" flags=$tool_flags ;;
+  *) cache=$client_cache jars=$client_jars flags="$client_flags -XX:-UsePerfData -Dskein.client=true" ;;
+esac
+
+# Naming a missing cache is slower than naming none.
+if [ -f "$target/$cache" ]; then cache=-XX:AOTCache=$target/$cache; else cache=-Xshare:auto; fi
+terminal=false
+[ -t 1 ] && [ "$TERM" != dumb ] && terminal=true
+export SKEIN_LAUNCHER="$self"
+set -f
+# shellcheck disable=SC2086 # Flags are words.
+exec "$java" "$cache" $flags -Dskein.terminal=$terminal -cp "$jars" dev.skein.cli.Main "$@"

@@ -8,7 +8,6 @@ import dev.skein.proto.v1.LogsResponse;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -168,10 +167,7 @@ class DockerCliTest {
     assertThat(
             docker.fails("service", "create", "-d", "--network", "front", "skein/process", "true"))
         .contains("network front not found");
-    var key = Files.writeString(api.directory.resolve("key"), "hidden").toString();
-    assertThat(docker.fails("secret", "create", "key", key))
-        .contains("secrets are not supported yet");
-    assertThat(docker.ok("secret", "ls", "-q")).isEmpty();
+
     assertThat(docker.ok("config", "ls", "-q")).isEmpty();
     assertThat(docker.ok("network", "ls", "-q")).isEmpty();
     assertThat(docker.fails("ps")).contains("page not found");

@@ -114,7 +114,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
                           .setObject(Object.newBuilder().setTask(task))
                           .setTaskDetail(detail(task)));
       case OBJECT_KIND_CLUSTER -> response.setObject(Object.newBuilder().setCluster(cluster));
-      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG -> {}
+      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
       case OBJECT_KIND_UNSPECIFIED, UNRECOGNIZED -> throw new AssertionError(request);
     }
     if (response.hasObject()) {
@@ -172,7 +172,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       }
       case OBJECT_KIND_CLUSTER -> answer.onNext(page(Object.newBuilder().setCluster(cluster)));
       // There are none.
-      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG -> {}
+      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
       case OBJECT_KIND_UNSPECIFIED, UNRECOGNIZED -> throw new AssertionError(request);
     }
     answer.onCompleted();

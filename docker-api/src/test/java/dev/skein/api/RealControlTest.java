@@ -322,8 +322,6 @@ class RealControlTest {
     assertThat(docker.fails("config", "create", "-x", file.toString())).contains("-x");
     assertThat(docker.fails("config", "create", "a/b", file.toString()))
         .contains("invalid config name 'a/b'");
-    assertThat(docker.fails("service", "create", "-d", "--config", "motd", "skein/process", "true"))
-        .contains("ContainerSpec.Configs is not supported yet");
 
     // The largest that Docker allows is more than other objects may have.
     Files.write(file, new byte[(1_000 << 10) - 1]);
@@ -336,8 +334,11 @@ class RealControlTest {
       var version = versionOf(client.get("/configs/motd"));
       var path = "/configs/motd/update?version=" + version;
       var changed = "{\"Name\":\"motd\",\"Labels\":{\"a\":\"b\"},\"Data\":\"%s\"}";
-      assertThat(client.request("POST", path, changed.formatted("eA==")).body())
-          .contains("only the labels of config motd can be changed");
+      assertThat(
+              client
+                  .request("POST", path, changed.formatted("eA==").replace("motd", "other"))
+                  .body())
+          .contains("config motd can't be renamed");
       index(client.request("POST", path, changed.formatted("aGVsbG8K")));
       assertThat(client.request("POST", path, changed.formatted("aGVsbG8K")).body())
           .contains("update out of sequence");

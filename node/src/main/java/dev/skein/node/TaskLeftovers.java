@@ -2,9 +2,11 @@ package dev.skein.node;
 
 import dev.skein.worker.Runtimes;
 import dev.skein.worker.runtime.cgroup.Containments;
+import dev.skein.worker.secret.MemoryDirectories;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 
 /// Cleans up after the tasks of a daemon that was killed or left its swarm: processes, containers
 /// and cgroups.
@@ -24,6 +26,7 @@ public final class TaskLeftovers {
     if (record.isEmpty()) {
       return;
     }
+    new MemoryDirectories(record.get().getNodeId()).retain(Set.of());
     try (var runtimes =
         Runtimes.open(files.worker(), record.get().getNodeId(), List.of(), SystemClock.STEADY)) {
       runtimes.purge();

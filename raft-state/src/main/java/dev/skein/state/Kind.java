@@ -26,9 +26,16 @@ public class Kind<M extends Message> {
   /// @param none the message's default instance
   /// @param limit most objects of the kind in a cluster
   Kind(M none, int limit) {
+    this(none, limit, Kinds.member(none));
+  }
+
+  /// For kinds that share their message.
+  ///
+  /// @param member the kind's field of [Object]
+  Kind(M none, int limit, FieldDescriptor member) {
     this.none = none;
     this.limit = limit;
-    this.member = Kinds.member(none);
+    this.member = member;
     this.number = member.getNumber();
     this.id = field("id");
     this.version = field("version");

@@ -2,6 +2,7 @@ package dev.skein.state;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Network;
@@ -21,10 +22,12 @@ public final class Kinds {
   public static final Kind<Service> SERVICE = new ServiceKind();
   public static final Kind<Task> TASK = new TaskKind();
 
-  public static final Kind<Config> CONFIG = new ConfigKind();
+  public static final Kind<Config> CONFIG = new ConfigKind(Object.CONFIG_FIELD_NUMBER);
+  public static final Kind<Config> SECRET = new ConfigKind(Object.SECRET_FIELD_NUMBER);
 
   /// In snapshot order: objects come after those they refer to.
-  public static final List<Kind<?>> ALL = List.of(CLUSTER, CONFIG, NETWORK, NODE, SERVICE, TASK);
+  public static final List<Kind<?>> ALL =
+      List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, SERVICE, TASK);
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =
@@ -35,6 +38,11 @@ public final class Kinds {
   /// The kind with this number in [dev.skein.proto.v1.ObjectKind], or null.
   public static @Nullable Kind<?> of(int number) {
     return number < 1 || number > NUMBERED.size() ? null : NUMBERED.get(number - 1);
+  }
+
+  /// The kind of the object that a task refers to.
+  public static Kind<Config> of(FileReference reference) {
+    return reference.secret() ? SECRET : CONFIG;
   }
 
   /// The object's kind; null if it is empty or unknown to this program.

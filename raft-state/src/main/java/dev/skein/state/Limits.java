@@ -27,7 +27,7 @@ public final class Limits {
   /// Tasks of a cluster, the history included.
   public static final int TASKS = 1_000_000;
 
-  /// Configs of a cluster.
+  /// Configs of a cluster, and likewise its secrets.
   public static final int CONFIGS = 10_000;
 
   /// Commits queued per watch before it must resync.

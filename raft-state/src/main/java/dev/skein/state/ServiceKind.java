@@ -16,8 +16,9 @@ final class ServiceKind extends Kind<Service> {
 
   @Override
   @Nullable String refusal(@Nullable Service before, @Nullable Service after, StateEditor editor) {
-    if (before == null) {
-      return null;
+    var dangling = after == null ? null : ConfigKind.dangling(before, after, editor);
+    if (before == null || dangling != null) {
+      return dangling;
     }
     var id = before.getId();
     if (after == null) {

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.Version;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +75,10 @@ final class StateEditor {
   <M extends Message> String idOf(Kind<M> kind, String id) {
     var object = get(kind, id);
     return object == null ? id : kind.id(object);
+  }
+
+  <M extends Message> Collection<M> values(Kind<M> kind) {
+    return table(kind).toTable().objects().values();
   }
 
   int taskCountOfService(String id) {

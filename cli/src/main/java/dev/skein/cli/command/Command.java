@@ -46,6 +46,8 @@ public sealed interface Command {
     SERVICES,
     /// Configs.
     CONFIGS,
+    /// Secrets.
+    SECRETS,
     /// Fixed words, from [Leaf#words].
     WORDS
   }

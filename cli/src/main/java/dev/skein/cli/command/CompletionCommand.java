@@ -141,6 +141,7 @@ final class CompletionCommand {
       case WORDS -> leaf.words();
       case NODES -> fromDaemon(context, "/nodes", "Description.Hostname");
       case SERVICES -> fromDaemon(context, "/services", "Spec.Name");
+      case SECRETS -> fromDaemon(context, "/secrets", "Spec.Name");
       case CONFIGS -> fromDaemon(context, "/configs", "Spec.Name");
     };
   }

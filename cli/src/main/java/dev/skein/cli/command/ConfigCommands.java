@@ -12,41 +12,70 @@ import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
+import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.cli.value.InputFile;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Locale;
 
-/// `skein config …`
-final class ConfigCommands {
+/// `skein secret …` and `skein config …`
+enum ConfigCommands {
+  SECRETS("secret", "site.key", Naming.SECRETS),
+  CONFIGS("config", "nginx.conf", Naming.CONFIGS);
+
   /// The daemon refuses configs of this size or more, so reading can stop here.
   private static final int DATA_BYTES_MAX = 1_000 << 10;
 
-  private ConfigCommands() {}
+  private final String noun;
+  private final String example;
+  private final Naming naming;
 
-  static Group group() {
-    return new Group(
-        "Manage configs: small files that the swarm keeps",
-        List.of(
-            new Entry("create", "Create a config from a file", ConfigCommands::create),
-            new Entry("ls", List.of("list"), "List the configs", ConfigCommands::ls),
-            new Entry("inspect", "Show everything about configs", ConfigCommands::inspect),
-            new Entry("rm", List.of("remove"), "Remove configs", ConfigCommands::rm)));
+  ConfigCommands(String noun, String example, Naming naming) {
+    this.noun = noun;
+    this.example = example;
+    this.naming = naming;
   }
 
-  static Leaf create() {
+  private String worded(String help) {
+    return help.replace("{noun}", noun)
+        .replace("{NOUN}", noun.toUpperCase(Locale.ROOT))
+        .replace("{name}", example);
+  }
+
+  private String path() {
+    return "/" + noun + "s";
+  }
+
+  Group group() {
+    return new Group(
+        worded("Manage {noun}s: small files that the swarm gives to tasks"),
+        List.of(
+            new Entry("create", worded("Create a {noun} from a file"), this::create),
+            new Entry(
+                "update", worded("Replace a {noun}'s data and update its services"), this::update),
+            new Entry("ls", List.of("list"), worded("List the {noun}s"), this::ls),
+            new Entry("inspect", worded("Show everything about {noun}s"), this::inspect),
+            new Entry("rm", List.of("remove"), worded("Remove {noun}s"), this::rm)));
+  }
+
+  private Leaf create() {
     return Leaf.of(
-            "[OPTIONS] CONFIG FILE|-",
-            "Create a config from a file or standard input. What is in it never changes.")
+            worded("[OPTIONS] {NOUN} FILE|-"),
+            worded("Create a {noun} from a file or standard input."))
         .flags(
-            Flag.list("label", 'l', "list", "Label of the config (KEY=VALUE)")
-                .reading(KeyValue::parse))
+            Flag.list("label", 'l', "list", worded("Label of the {noun} (KEY=VALUE)"))
+                .reading(KeyValue::parse),
+            Flag.choice("template-driver", "Expand the data as a template for each task", "golang"))
         .arguments(2, 2)
-        .examples("skein config create nginx.conf ./nginx.conf", "date | skein config create now -")
+        .examples(
+            worded("skein {noun} create {name} ./{name}"),
+            worded("date | skein {noun} create now -"))
         .does(
             (context, arguments) -> {
               JsonObject spec = new JsonObject();
@@ -55,26 +84,105 @@ final class ConfigCommands {
               for (KeyValue label : arguments.all("label", KeyValue.class)) {
                 labels.addProperty(label.key(), label.value());
               }
-              byte[] data = read(arguments.argument(1));
-              spec.addProperty("Data", Base64.getEncoder().encodeToString(data));
+              spec.addProperty("Data", read(arguments.argument(1)));
+              if (arguments.has("template-driver")) {
+                Json.make(spec, "Templating")
+                    .addProperty("Name", arguments.text("template-driver"));
+              }
               try (EngineClient client = context.client()) {
-                context.out().println(Json.text(client.post("/configs/create", spec), "ID"));
+                context.out().println(Json.text(client.post(path() + "/create", spec), "ID"));
               }
               return ExitCode.SUCCESS;
             });
   }
 
-  private static byte[] read(String file) throws IOException {
-    if (file.equals("-")) {
-      return System.in.readNBytes(DATA_BYTES_MAX);
-    }
-    return InputFile.read(Path.of(file), DATA_BYTES_MAX);
+  /// The file's content in base64.
+  private static String read(String file) throws IOException {
+    return Base64.getEncoder()
+        .encodeToString(
+            file.equals("-")
+                ? System.in.readNBytes(DATA_BYTES_MAX)
+                : InputFile.read(Path.of(file), DATA_BYTES_MAX));
   }
 
-  static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the configs.")
+  private Leaf update() {
+    return Leaf.of(
+            worded("[OPTIONS] {NOUN} FILE|-"),
+            worded(
+                "Make a new version of a {noun}, and wait until its services have replaced their"
+                    + " tasks. A service's rollback gets the former version."))
+        .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
+        .arguments(2, 2)
+        .naming(naming)
+        .examples(worded("skein {noun} update {name} ./{name}"))
+        .does(this::runUpdate);
+  }
+
+  private int runUpdate(CommandContext context, Arguments arguments) throws IOException {
+    String data = read(arguments.argument(1));
+    if (data.isEmpty()) {
+      throw new FailureException("the new data is empty: nothing was changed");
+    }
+    try (EngineClient client = context.client()) {
+      List<JsonObject> users = users(client, arguments.argument(0));
+      JsonObject before = client.change(() -> replace(client, arguments.argument(0), data));
+      String id =
+          Json.text(
+              client.object(Query.of(path(), Json.text(before, "Spec.Name")).toString()), "ID");
+      context.out().println(id);
+      context.out().flush();
+      return arguments.is("detach") || id.equals(Json.text(before, "ID"))
+          ? ExitCode.SUCCESS
+          : followUsers(context, client, users, arguments.is("quiet"));
+    }
+  }
+
+  /// @return the version that was replaced
+  private JsonObject replace(EngineClient client, String name, String data) throws IOException {
+    JsonObject read = client.object(Query.of(path(), name).toString());
+    JsonObject spec = Json.object(read, "Spec");
+    spec.addProperty("Data", data);
+    client.post(
+        Query.of(path(), name)
+            .path("/update")
+            .with("version", Json.number(read, "Version.Index", 0))
+            .toString(),
+        spec);
+    return read;
+  }
+
+  private static int followUsers(
+      CommandContext context, EngineClient client, List<JsonObject> users, boolean quiet)
+      throws IOException {
+    int worst = ExitCode.SUCCESS;
+    for (JsonObject service : users) {
+      if (!quiet) {
+        context.out().println(Json.text(service, "Spec.Name"));
+      }
+      worst = Math.max(worst, ServiceProgress.follow(context, client, service, quiet, false));
+    }
+    return worst;
+  }
+
+  /// The services that a new version updates; jobs don't run again.
+  private List<JsonObject> users(EngineClient client, String ref) throws IOException {
+    String name = Json.text(client.object(Query.of(path(), ref).toString()), "Spec.Name");
+    List<JsonObject> users = new ArrayList<>();
+    client.each(
+        "/services",
+        service -> {
+          if (Json.at(service, "JobStatus") == null
+              && FileFlags.uses(Json.object(service, "Spec"), noun, name)) {
+            users.add(service.getAsJsonObject());
+          }
+        });
+    return users;
+  }
+
+  private Leaf ls() {
+    return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
         .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
-        .examples("skein config ls", "skein config ls --filter label=tier=front -q")
+        .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
         .does(
             (context, arguments) -> {
               Listing listing =
@@ -86,7 +194,7 @@ final class ConfigCommands {
                       .field("Labels", "LABELS");
               try (EngineClient client = context.client()) {
                 client.each(
-                    Query.of("/configs").filters(Filters.of(arguments)).toString(),
+                    Query.of(path()).filters(Filters.of(arguments)).toString(),
                     config -> listing.add(row(config, context.now())));
               }
               context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
@@ -114,42 +222,48 @@ final class ConfigCommands {
     return at == null ? "" : Human.ago(at, now);
   }
 
-  static Leaf inspect() {
-    return Leaf.of("[OPTIONS] CONFIG [CONFIG...]", "Show everything about configs, as JSON.")
+  private Leaf inspect() {
+    return Leaf.of(
+            worded("[OPTIONS] {NOUN} [{NOUN}...]"),
+            worded("Show everything about {noun}s, as JSON."))
         .flags(Inspection.FORMAT, Inspection.PRETTY)
         .arguments(1, Integer.MAX_VALUE)
-        .naming(Naming.CONFIGS)
-        .examples("skein config inspect --pretty nginx.conf")
+        .naming(naming)
+        .examples(worded("skein {noun} inspect --pretty {name}"))
         .does(
             (context, arguments) -> {
               try (EngineClient client = context.client()) {
                 return Inspection.run(
                     context,
                     arguments,
-                    "config",
-                    name -> client.object(Query.of("/configs", name).toString()),
-                    ConfigCommands::pretty);
+                    noun,
+                    name -> client.object(Query.of(path(), name).toString()),
+                    this::pretty);
               }
             });
   }
 
-  private static String pretty(JsonObject config) {
+  private String pretty(JsonObject config) {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(config, "ID"));
     sheet.line("Name", Json.text(config, "Spec.Name"));
     sheet.map("Labels", Json.object(config, "Spec.Labels"));
     sheet.line("Created at", Json.text(config, "CreatedAt"));
     sheet.line("Updated at", Json.text(config, "UpdatedAt"));
+    sheet.lineIf("Template driver", Json.text(config, "Spec.Templating.Name"));
+    if (this == SECRETS) {
+      return sheet.toString();
+    }
     sheet.heading("Data");
     byte[] data = Base64.getDecoder().decode(Json.text(config, "Spec.Data"));
     return sheet + new String(data, StandardCharsets.UTF_8) + "\n";
   }
 
-  static Leaf rm() {
-    return Leaf.of("CONFIG [CONFIG...]", "Remove configs.")
+  private Leaf rm() {
+    return Leaf.of(worded("{NOUN} [{NOUN}...]"), worded("Remove {noun}s."))
         .arguments(1, Integer.MAX_VALUE)
-        .naming(Naming.CONFIGS)
-        .examples("skein config rm nginx.conf")
+        .naming(naming)
+        .examples(worded("skein {noun} rm {name}"))
         .does(
             (context, arguments) -> {
               try (EngineClient client = context.client()) {
@@ -157,7 +271,7 @@ final class ConfigCommands {
                     context,
                     arguments.positional(),
                     name -> {
-                      client.delete(Query.of("/configs", name).toString());
+                      client.delete(Query.of(path(), name).toString());
                       context.out().println(name);
                     });
               }

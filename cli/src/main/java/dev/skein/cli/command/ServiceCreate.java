@@ -42,6 +42,7 @@ final class ServiceCreate {
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     JsonObject spec = spec(context, arguments);
     try (EngineClient client = context.client()) {
+      FileFlags.apply(spec, arguments, client);
       JsonElement created = client.post("/services/create", spec);
       ServiceCommands.warn(context, created);
       String id = Json.text(created, "ID");

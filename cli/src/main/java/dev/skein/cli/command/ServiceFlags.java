@@ -56,6 +56,7 @@ final class ServiceFlags {
     flags.add(PUBLISH);
     flags.add(ENV);
     flags.add(Flag.list("env-file", (char) 0, "list", "Read environment variables from a file"));
+    flags.addAll(FileFlags.create());
     flags.add(LABEL);
     flags.add(CONTAINER_LABEL);
     flags.add(CONSTRAINT);
@@ -84,6 +85,7 @@ final class ServiceFlags {
         "Remove a label of each task by its key");
     both(flags, CONSTRAINT, "list", "Add a constraint", "Remove a constraint");
     both(flags, PREFERENCE, "pref", "Add a preference", "Remove a preference");
+    flags.addAll(FileFlags.update());
     flags.addAll(ScheduleFlags.update());
     flags.addAll(PlacementFlags.update());
     flags.addAll(common());

@@ -63,6 +63,7 @@ final class ServiceInspection {
     rollout("UpdateConfig", Json.object(service, "Spec.UpdateConfig"), sheet);
     rollout("RollbackConfig", Json.object(service, "Spec.RollbackConfig"), sheet);
     container(Json.object(service, "Spec.TaskTemplate"), sheet);
+    FileFlags.show(Json.object(service, "Spec"), sheet);
     resources(Json.object(service, "Spec.TaskTemplate.Resources"), sheet);
     sheet.line("Endpoint Mode", endpointMode(service));
     ports(Json.array(service, "Endpoint.Ports"), sheet);

@@ -208,7 +208,8 @@ final class ProtoJsonReader {
     try {
       return ByteString.copyFrom(Base64.getDecoder().decode(string(value, path)));
     } catch (IllegalArgumentException e) {
-      throw expected("base64", value, path);
+      // The value may be a secret.
+      throw badRequest(path + ": expected base64");
     }
   }
 

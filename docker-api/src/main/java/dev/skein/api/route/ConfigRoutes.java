@@ -13,36 +13,41 @@ import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
+import dev.skein.state.Kind;
 import io.grpc.StatusException;
 import java.util.List;
 
-/// `/configs`: small files stored for services.
+/// `/configs` or `/secrets`: small files stored for services.
 final class ConfigRoutes {
   private final ControlClient control;
 
-  ConfigRoutes(ControlClient control) {
+  private final Kind<Config> kind;
+
+  ConfigRoutes(ControlClient control, Kind<Config> kind) {
+    this.kind = kind;
     this.control = control;
   }
 
   List<Route> routes() {
+    var path = "/" + kind + "s";
     return List.of(
-        Route.of("GET", "/configs", this::list),
-        Route.of("POST", "/configs/create", this::create),
-        Route.of("GET", "/configs/{id}", this::inspect),
-        Route.of("POST", "/configs/{id}/update", this::update),
-        Route.of("DELETE", "/configs/{id}", this::remove));
+        Route.of("GET", path, this::list),
+        Route.of("POST", path + "/create", this::create),
+        Route.of("GET", path + "/{id}", this::inspect),
+        Route.of("POST", path + "/{id}/update", this::update),
+        Route.of("DELETE", path + "/{id}", this::remove));
   }
 
   private Response list(Request request) throws StatusException, InterruptedException {
-    var found = control.list(ObjectKind.OBJECT_KIND_CONFIG, Queries.filters(request), false);
+    var found = control.list(ObjectKind.forNumber(kind.number()), Queries.filters(request), false);
     var configs = new JsonArray();
-    found.getObjectsList().forEach(object -> configs.add(ProtoJson.toJson(object.getConfig())));
+    found.getObjectsList().forEach(object -> configs.add(ProtoJson.toJson(kind.in(object))));
     return Response.json(configs).at(found.getIndex());
   }
 
   private Response inspect(Request request) throws StatusException {
-    var found = control.get(ObjectKind.OBJECT_KIND_CONFIG, request.parameter("id"));
-    return Response.json(ProtoJson.toJson(found.getObject().getConfig())).at(found.getIndex());
+    var found = control.get(ObjectKind.forNumber(kind.number()), request.parameter("id"));
+    return Response.json(ProtoJson.toJson(kind.in(found.getObject()))).at(found.getIndex());
   }
 
   private Response create(Request request) throws StatusException {
@@ -57,7 +62,8 @@ final class ConfigRoutes {
     var asked =
         UpdateObjectRequest.newBuilder()
             .setRef(request.parameter("id"))
-            .setObject(object(config(request).setVersion(Queries.version(request, "config"))));
+            .setObject(
+                object(config(request).setVersion(Queries.version(request, kind.toString()))));
     var updated = control.call().updateObject(asked.build());
     return new Response.Empty(200).at(updated.getVersion().getIndex());
   }
@@ -65,7 +71,7 @@ final class ConfigRoutes {
   private Response remove(Request request) throws StatusException {
     var removal =
         RemoveObjectRequest.newBuilder()
-            .setKind(ObjectKind.OBJECT_KIND_CONFIG)
+            .setKind(ObjectKind.forNumber(kind.number()))
             .setRef(request.parameter("id"));
     var removed = control.call().removeObject(removal.build());
     return new Response.Empty(204).at(removed.getIndex());
@@ -75,7 +81,7 @@ final class ConfigRoutes {
     return Config.newBuilder().setSpec(Queries.body(request, ConfigSpec.getDefaultInstance()));
   }
 
-  private static Object object(Config.Builder config) {
-    return Object.newBuilder().setConfig(config).build();
+  private Object object(Config.Builder config) {
+    return kind.wrap(config.build());
   }
 }

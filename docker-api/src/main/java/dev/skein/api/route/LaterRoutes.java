@@ -15,7 +15,7 @@ import java.util.List;
 /// nothing, and creation is refused. Also `/distribution`, where clients look up images in a
 /// registry.
 final class LaterRoutes {
-  private static final List<String> KINDS = List.of("secret", "network");
+  private static final List<String> KINDS = List.of("network");
 
   List<Route> routes() {
     var routes = new ArrayList<Route>();

@@ -3,6 +3,7 @@ package dev.skein.api.route;
 import dev.skein.api.ApiConfig;
 import dev.skein.api.LocalNode;
 import dev.skein.api.http.Route;
+import dev.skein.state.Kinds;
 import io.grpc.Channel;
 import java.time.InstantSource;
 import java.util.List;
@@ -31,7 +32,8 @@ public final class RouteTable {
             new NodeRoutes(client, node).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),
             new TaskRoutes(client).routes(),
-            new ConfigRoutes(client).routes(),
+            new ConfigRoutes(client, Kinds.CONFIG).routes(),
+            new ConfigRoutes(client, Kinds.SECRET).routes(),
             new EventRoutes(client, node, clock).routes(),
             new StatsRoutes(client).routes(),
             new RearrangeRoutes(client).routes(),

@@ -188,7 +188,7 @@ class ProtoJsonTest {
     assertThat(ProtoJson.toJson(tls)).isEqualTo(json("{\"CertIssuerSubject\":\"AQI=\"}"));
     assertThatThrownBy(
             () -> fromJson(json("{\"CertIssuerSubject\":\"*\"}"), TlsInfo.getDefaultInstance()))
-        .hasMessage("CertIssuerSubject: expected base64, got \"*\"");
+        .hasMessage("CertIssuerSubject: expected base64");
   }
 
   static Stream<Message> messages() {

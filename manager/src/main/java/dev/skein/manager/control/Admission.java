@@ -6,13 +6,10 @@ import dev.skein.manager.member.FeaturePlanner;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
-import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Version;
-import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.security.SecureRandom;
 import java.util.List;
@@ -100,27 +97,16 @@ public final class Admission {
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
       case Mutation.UpdateCluster(var request) -> cluster.update(state, request);
       case Mutation.CreateObject(var request, var id) ->
-          ConfigAdmission.create(state, config(request.getObject()), id);
-      case Mutation.UpdateObject(var request) ->
-          ConfigAdmission.update(state, request.getRef(), config(request.getObject()));
-      case Mutation.RemoveObject(var request) -> {
-        requireConfig(request.getKindValue());
-        var config = Lookup.object(state, Kinds.CONFIG, request.getRef());
-        yield Admitted.of(
-            config.getId(), ChangeSets.remove(Kinds.CONFIG, config.getId(), config.getVersion()));
-      }
+          admissionOf(request.getObject()).create(state, request, id);
+      case Mutation.UpdateObject update ->
+          admissionOf(update.request().getObject()).update(state, update);
+      case Mutation.RemoveObject(var request) ->
+          ConfigAdmission.of(request.getKindValue()).remove(state, request.getRef());
     };
   }
 
-  private static Config config(Object object) throws Rejection {
-    requireConfig(object.getObjectCase().getNumber());
-    return object.getConfig();
-  }
-
-  private static void requireConfig(int kind) throws Rejection {
-    if (kind != Kinds.CONFIG.number()) {
-      throw Rejection.invalid("objects of kind %d have calls of their own", kind);
-    }
+  private static ConfigAdmission admissionOf(Object object) throws Rejection {
+    return ConfigAdmission.of(object.getObjectCase().getNumber());
   }
 
   /// Refuses a request based on an outdated spec. Changes to other parts of the object don't

@@ -165,7 +165,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   private static <M extends Message> Object wrapped(ClusterState state, Kind<M> kind, String ref)
       throws Rejection {
-    return kind.wrap(Lookup.object(state, kind, ref));
+    return ObjectView.redacted(kind.wrap(Lookup.object(state, kind, ref)));
   }
 
   @Override
@@ -415,7 +415,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var done = commit(new Mutation.UpdateObject(request));
+          var done = commit(new Mutation.UpdateObject(request, ids.next(), clock.instant()));
           return UpdateObjectResponse.newBuilder()
               .setVersion(Version.newBuilder().setIndex(done.index()))
               .build();

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.JobStatus;
 import dev.skein.proto.v1.Node;
@@ -56,7 +57,10 @@ final class Events {
     if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)) {
       return node(before, after);
     }
-    return named(change);
+    // Users see a new version as its creation; former versions have no name any more.
+    return change.object() instanceof Config config && config.getSuperseded()
+        ? null
+        : named(change);
   }
 
   private static <M extends Message> Timestamp time(ObjectChange<M> change, Instant now) {

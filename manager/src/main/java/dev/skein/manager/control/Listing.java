@@ -104,7 +104,7 @@ final class Listing {
     var chosen = ObjectFilter.of(kind, filters);
     for (var object : state.objects(kind).values()) {
       if (chosen.test(object)) {
-        add(kind.wrap(object));
+        add(ObjectView.redacted(kind.wrap(object)));
       }
     }
   }

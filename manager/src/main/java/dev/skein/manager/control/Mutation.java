@@ -61,7 +61,9 @@ public sealed interface Mutation {
   record CreateObject(CreateObjectRequest request, String id) implements Mutation {}
 
   /// Changes the spec of such an object.
-  record UpdateObject(UpdateObjectRequest request) implements Mutation {}
+  ///
+  /// @param id id of a new version
+  record UpdateObject(UpdateObjectRequest request, String id, Instant now) implements Mutation {}
 
   /// Removes such an object.
   record RemoveObject(RemoveObjectRequest request) implements Mutation {}

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.Mode;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
@@ -52,7 +53,8 @@ final class ObjectFilter {
     var filters = new Filters(list, NAMED);
     return object -> {
       var name = Objects.requireNonNullElse(kind.name(object), "");
-      return filters.prefix("id", kind.id(object))
+      return !(object instanceof Config config && config.getSuperseded())
+          && filters.prefix("id", kind.id(object))
           && filters.prefixIgnoringCase("name", name)
           && filters.any("names", name, String::equals)
           && filters.labels("label", kind.labels(object));

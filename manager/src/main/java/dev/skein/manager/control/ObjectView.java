@@ -11,6 +11,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
@@ -86,6 +87,16 @@ final class ObjectView {
     return task.hasJobIteration() && task.getDesiredState() == TaskState.TASK_STATE_RUNNING
         ? TaskState.TASK_STATE_COMPLETE
         : task.getDesiredState();
+  }
+
+  /// Removes a secret's data.
+  static Object redacted(Object object) {
+    if (!object.hasSecret()) {
+      return object;
+    }
+    var shown = object.toBuilder();
+    shown.getSecretBuilder().getSpecBuilder().clearData();
+    return shown.build();
   }
 
   /// Removes the root's private key.

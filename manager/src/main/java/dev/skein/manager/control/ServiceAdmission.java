@@ -45,6 +45,7 @@ final class ServiceAdmission {
       throws Rejection {
     var spec = request.getSpec();
     rules.check(spec);
+    FileReferenceRules.check(state, spec.getTaskTemplate());
     TaskSpecRules.checkChange(TaskSpec.getDefaultInstance(), spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
     if (holder != null) {
@@ -86,6 +87,7 @@ final class ServiceAdmission {
             : request.getSpec();
     var spec = request.getRollback() ? Updates.previousSpec(service) : given;
     rules.check(spec);
+    FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
@@ -261,7 +263,20 @@ final class ServiceAdmission {
     return watched ? updated.build() : updated.clearUpdateStatus().build();
   }
 
-  private static boolean isUnderWay(ClusterState state, Service service) {
+  /// The service with new versions of secrets or configs. A job does not run again for them: its
+  /// next tasks get them.
+  static Service rotated(ClusterState state, Service service, TaskSpec task, Instant now)
+      throws Rejection {
+    var spec = service.getSpec().toBuilder().setTaskTemplate(task).build();
+    if (Jobs.isJob(service)) {
+      return service.toBuilder().setSpec(spec).build();
+    }
+    var rotated = updated(state, service, spec, now);
+    checkRoom(rotated);
+    return rotated;
+  }
+
+  static boolean isUnderWay(ClusterState state, Service service) {
     return switch (service.getUpdateStatus().getState()) {
       case UPDATE_STATE_UPDATING, UPDATE_STATE_PAUSED, UPDATE_STATE_CANARY -> true;
       case UPDATE_STATE_UNSPECIFIED -> isAboutToBegin(state, service);

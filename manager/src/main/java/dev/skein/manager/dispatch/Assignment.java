@@ -59,6 +59,10 @@ final class Assignment {
         assigned.setSpec(expanded(state, service, task, revision.getTask()));
       }
     }
+    var node = state.node(task.getNodeId());
+    if (node != null && FileDelivery.hasTemplate(assigned.getSpec(), state)) {
+      assigned.setTemplateContext(TaskTemplates.context(service, node, task).toString());
+    }
     return assigned.addAllPorts(ports(state, task)).build();
   }
 

@@ -5,6 +5,7 @@ import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -136,7 +137,7 @@ public final class DispatcherCore {
             .filter(Assignment::isAssigned)
             .map(task -> Assignment.full(state, task))
             .toList();
-    send(opened, DispatcherMessage.newBuilder().setAssignments(opened.complete(assigned)));
+    assign(opened, opened.complete(assigned));
     sendMesh(opened, mesh.complete());
     drains.opened(state, nodeId);
     touched.add(opened);
@@ -560,6 +561,13 @@ public final class DispatcherCore {
     effects.add(new DispatchEffect.Send(session.key, message.build()));
   }
 
+  private void assign(NodeSession session, Assignments assignments) {
+    for (var files : FileDelivery.before(assignments, state)) {
+      send(session, DispatcherMessage.newBuilder().setFiles(files));
+    }
+    send(session, DispatcherMessage.newBuilder().setAssignments(assignments));
+  }
+
   private void sendMesh(NodeSession session, List<MeshUpdate> parts) {
     parts.forEach(part -> send(session, DispatcherMessage.newBuilder().setMesh(part)));
   }
@@ -573,7 +581,7 @@ public final class DispatcherCore {
     }
     for (var session : touched) {
       if (session.hasIncrement()) {
-        send(session, DispatcherMessage.newBuilder().setAssignments(session.increment()));
+        assign(session, session.increment());
       }
       var drained = session.takeDrained();
       if (!drained.isEmpty()) {

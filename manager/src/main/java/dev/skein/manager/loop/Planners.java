@@ -5,6 +5,7 @@ import dev.skein.manager.member.FeaturePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.reap.ReapPlanner;
+import dev.skein.manager.reap.VersionPlanner;
 import dev.skein.manager.rearrange.RearrangePlanner;
 import dev.skein.manager.reconcile.ReconcilePlanner;
 import dev.skein.manager.reconcile.RunPlanner;
@@ -35,6 +36,7 @@ public final class Planners {
         new EvictPlanner(tasks),
         new UpdatePlanner(tasks),
         new SchedulePlanner(),
-        new ReapPlanner());
+        new ReapPlanner(),
+        new VersionPlanner());
   }
 }

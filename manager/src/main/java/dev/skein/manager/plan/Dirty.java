@@ -1,5 +1,6 @@
 package dev.skein.manager.plan;
 
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -16,6 +17,7 @@ public final class Dirty {
   private final Set<Slot> slots = new LinkedHashSet<>();
   private final Set<String> tasks = new LinkedHashSet<>();
   private boolean cluster;
+  private boolean superseded;
   private boolean everything;
   // Shared by a round's planners until one of them changes the state.
   private @Nullable Lineages lineages;
@@ -50,6 +52,8 @@ public final class Dirty {
       services.add(change.id());
     } else if (change.is(Kinds.NODE)) {
       nodes.add(change.id());
+    } else if (change.object() instanceof Config config) {
+      superseded |= config.getSuperseded();
     } else if (change.is(Kinds.CLUSTER)) {
       cluster = true;
     }
@@ -70,6 +74,7 @@ public final class Dirty {
 
   public boolean isClean() {
     return !cluster
+        && !superseded
         && !everything
         && services.isEmpty()
         && nodes.isEmpty()
@@ -80,6 +85,11 @@ public final class Dirty {
   /// Whether nothing is known from earlier rounds. The sets then hold everything that exists.
   public boolean everything() {
     return everything;
+  }
+
+  /// Whether a secret or config may have got a new version.
+  public boolean superseded() {
+    return superseded || everything;
   }
 
   /// Whether the cluster's own object changed.

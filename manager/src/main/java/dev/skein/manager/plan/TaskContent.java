@@ -2,15 +2,18 @@ package dev.skein.manager.plan;
 
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.ConfigReference;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.EndpointSpec;
+import dev.skein.proto.v1.FileTarget;
 import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
@@ -19,6 +22,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Function;
 
 /// Decides which changes of a service's spec need new tasks: changes that a task can notice,
 /// however the spec is written, and changes of the resources it holds on its node.
@@ -88,12 +92,21 @@ public final class TaskContent {
             .clearEnv()
             .addAllEnv(environment(spec.getEnvList()))
             .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
+    // Docker's client lists them in no fixed order.
+    content.clearSecrets().addAllSecrets(byTarget(spec.getSecretsList(), SecretReference::getFile));
+    content.clearConfigs().addAllConfigs(byTarget(spec.getConfigsList(), ConfigReference::getFile));
     if (Defaults.hasHealthcheck(spec)) {
       content.setHealthcheck(Defaults.healthcheck(spec.getHealthcheck()));
     } else if (spec.getHealthcheck().getTestCount() == 0) {
       content.clearHealthcheck();
     }
     return content.build();
+  }
+
+  private static <R> List<R> byTarget(List<R> references, Function<R, FileTarget> file) {
+    return references.stream()
+        .sorted(Comparator.comparing(file.andThen(FileTarget::getName)))
+        .toList();
   }
 
   private static ContainerSpec process(ContainerSpec spec) {

@@ -10,6 +10,8 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.secret.MemoryDirectories;
+import dev.skein.worker.secret.TaskFiles;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
@@ -54,6 +56,7 @@ public final class Agent implements AutoCloseable {
   // The core's tasks, for other threads.
   private final Map<String, WorkerTask> tasks = new ConcurrentHashMap<>();
   private final TaskRunner runner;
+  private final TaskFiles files;
   private final LogPublisher logs;
   private final ManagerFinder finder;
   private final AgentCore core;
@@ -89,6 +92,7 @@ public final class Agent implements AutoCloseable {
     this.mesh = mesh;
     this.listener = listener;
     this.description = description;
+    files = new TaskFiles(new MemoryDirectories(config.nodeId()));
     runner =
         new TaskRunner(
             tasks::get,
@@ -97,6 +101,7 @@ public final class Agent implements AutoCloseable {
             description.getHostname(),
             blocking,
             new Prober(config.addr(), config.nanoTime()),
+            files,
             TaskRunner.Patience.DEFAULT,
             this::taskEvent);
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
@@ -287,13 +292,17 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.ForgetTask(var id) -> journal.forgetTask(id);
         case AgentEffect.TaskMoved(var id, var task) -> {
           if (task == null) {
-            tasks.remove(id);
+            var last = tasks.remove(id);
+            if (last != null) {
+              files.release(last.assignment());
+            }
           } else {
             tasks.put(id, task);
             runner.stopUnwantedFetch(id);
             if (TaskStates.isTerminal(task.state())) {
               // Also frees the ports of a task that was prepared but never started.
               runner.detach(id);
+              files.release(task.assignment());
             }
           }
         }
@@ -338,6 +347,7 @@ public final class Agent implements AutoCloseable {
           () -> {
             var open = session;
             if (open != null && open == Agent.this.session) {
+              files.received(message);
               events.add(new AgentEvent.FromManager(message));
               open.taken();
             }

@@ -205,6 +205,8 @@ public final class AgentCore {
           effects.add(
               new AgentEffect.Unsubscribe(message.getLogUnsubscription().getSubscriptionId()));
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
+      // The agent keeps them apart from what the core saves.
+      case FILES -> {}
       // Heartbeats carry no data, and message types of newer managers are ignored.
       case NETWORKS, HEARTBEAT, MESSAGE_NOT_SET -> {}
     }

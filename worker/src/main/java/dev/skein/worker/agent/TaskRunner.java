@@ -16,6 +16,7 @@ import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.secret.TaskFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,6 +60,7 @@ final class TaskRunner {
   private final String hostname;
   private final Executor blocking;
   private final Prober prober;
+  private final TaskFiles files;
   private final BiConsumer<String, TaskEvent> events;
   private final List<RunningTask> found = new ArrayList<>();
   private final Map<String, Attachment> given = new ConcurrentHashMap<>();
@@ -86,6 +88,7 @@ final class TaskRunner {
       String hostname,
       Executor blocking,
       Prober prober,
+      TaskFiles files,
       Patience patience,
       BiConsumer<String, TaskEvent> events) {
     this.tasks = tasks;
@@ -94,6 +97,7 @@ final class TaskRunner {
     this.hostname = hostname;
     this.blocking = blocking;
     this.prober = prober;
+    this.files = files;
     this.patience = patience;
     preparations = new Turns(patience.operation);
     starts = new Turns(patience.operation);
@@ -224,7 +228,7 @@ final class TaskRunner {
   private void start(WorkerTask task) {
     try {
       var attached = attach(task);
-      var running = runtime(task).start(spec(task, attached));
+      var running = runtime(task).start(files.provide(spec(task, attached)));
       events.accept(
           task.id(), new TaskEvent.Started(Math.toIntExact(running.pid()), attached.ports()));
       watch(running);
@@ -386,6 +390,7 @@ final class TaskRunner {
                 task(assigned), new TaskEvent.Started(Math.toIntExact(running.pid()), given)));
       }
     }
+    files.retain(adopted.keySet());
     return adopted;
   }
 

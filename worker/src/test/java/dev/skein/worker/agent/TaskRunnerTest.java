@@ -8,6 +8,8 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.secret.MemoryDirectories;
+import dev.skein.worker.secret.TaskFiles;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -76,6 +78,7 @@ final class TaskRunnerTest {
         "host",
         blocking,
         new Prober("127.0.0.1", System::nanoTime),
+        new TaskFiles(new MemoryDirectories("runner-test")),
         new TaskRunner.Patience(operation, stop),
         (id, event) -> {
           events.put(id, event);

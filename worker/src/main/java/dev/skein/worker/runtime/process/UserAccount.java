@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
 /// @param gid the primary group, or the requested one
 /// @param home the home directory, `/` when the system does not know the user
 /// @param known whether the system knows the user, and so its other groups
-record UserAccount(int uid, int gid, String home, boolean known) {
+public record UserAccount(int uid, int gid, String home, boolean known) {
 
   private static final String NUMBER = "[0-9]{1,10}";
   private static final String NAME = "[A-Za-z_][A-Za-z0-9_.-]{0,63}\\$?";
 
   /// The daemon's own user.
-  static UserAccount self() throws IOException {
+  public static UserAccount self() throws IOException {
     var process = Path.of("/proc/self");
     var uid = (int) Files.getAttribute(process, "unix:uid");
     var gid = (int) Files.getAttribute(process, "unix:gid");
@@ -30,7 +30,7 @@ record UserAccount(int uid, int gid, String home, boolean known) {
   }
 
   /// Resolves `name`, `uid`, `name:group` or `uid:gid`; null is `self`.
-  static UserAccount resolve(@Nullable String user, UserAccount self)
+  public static UserAccount resolve(@Nullable String user, UserAccount self)
       throws RuntimeRejection, IOException {
     if (user == null || user.isEmpty()) {
       return self;

@@ -1,0 +1,61 @@
+package dev.skein.cli.value;
+
+import com.google.gson.JsonObject;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/// The value of `--secret` or `--config`.
+///
+/// @param mode permission bits
+public record FileOption(String source, String target, String uid, String gid, int mode) {
+  private static final List<String> KEYS = List.of("source", "src", "target", "uid", "gid", "mode");
+
+  /// Parses `NAME` or `source=NAME[,target=PATH][,uid=N][,gid=N][,mode=0444]`, with Docker's
+  /// defaults.
+  ///
+  /// @throws IllegalArgumentException if it is neither
+  public static FileOption parse(String text) {
+    Map<String, String> fields = new HashMap<>();
+    for (String field : (text.contains("=") ? text : "source=" + text).split(",", -1)) {
+      KeyValue pair = KeyValue.parse(field);
+      String key = pair.key().toLowerCase(Locale.ROOT);
+      if (!KEYS.contains(key) || pair.value().isEmpty()) {
+        throw new IllegalArgumentException(
+            "invalid field '"
+                + field
+                + "': want source=, target=, uid=, gid= or mode= with a value");
+      }
+      fields.put(key.equals("src") ? "source" : key, pair.value());
+    }
+    String source = fields.get("source");
+    if (source == null) {
+      throw new IllegalArgumentException("source is required");
+    }
+    return new FileOption(
+        source,
+        fields.getOrDefault("target", source),
+        fields.getOrDefault("uid", "0"),
+        fields.getOrDefault("gid", "0"),
+        mode(fields.getOrDefault("mode", "0444")));
+  }
+
+  /// Docker reads `400` as a decimal number, which nobody means.
+  private static int mode(String text) {
+    if (!text.matches("0o?[0-7]{1,3}|0")) {
+      throw new IllegalArgumentException("invalid mode '" + text + "': want octal, as in 0440");
+    }
+    return Integer.parseInt(text.replace("o", ""), 8);
+  }
+
+  /// The API's `File` of a reference.
+  public JsonObject toJson() {
+    JsonObject file = new JsonObject();
+    file.addProperty("Name", target);
+    file.addProperty("UID", uid);
+    file.addProperty("GID", gid);
+    file.addProperty("Mode", mode);
+    return file;
+  }
+}

@@ -1,7 +1,13 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.TaskSpec;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// What networks and their options mean.
 
@@ -27,7 +33,43 @@ public final class Networks {
   /// The option that sets the MTU.
   public static final String MTU_OPTION = "com.docker.network.driver.mtu";
 
+  /// The driver of all networks that users create.
+  public static final String OVERLAY = "overlay";
+
+  /// The predefined networks that every node has, even outside a swarm.
+  public static final List<Network> LOCAL =
+      List.of(local(BRIDGE, BRIDGE), local(HOST, HOST), local(NONE, "null"));
+
+  private static final Pattern NAME = Pattern.compile("[\\w*][\\w.-]{0,252}");
+
   private Networks() {}
+
+  private static Network local(String name, String driver) {
+    return Network.newBuilder()
+        .setId(name)
+        .setSpec(NetworkSpec.newBuilder().setName(name).setDriver(driver))
+        .build();
+  }
+
+  /// The ids of the spec's overlay networks, in order.
+  public static List<String> overlays(TaskSpec spec) {
+    return spec.getNetworksCount() == 0
+        ? List.of()
+        : spec.getNetworksList().stream()
+            .map(NetworkAttachmentConfig::getTarget)
+            .filter(target -> !isLocal(target))
+            .toList();
+  }
+
+  /// Why a node lacks a capability; null if it has it.
+  public static @Nullable String lack(NodeDescription node, String capability) {
+    for (var each : node.getCapabilitiesList()) {
+      if (each.getName().equals(capability)) {
+        return each.getAvailable() ? null : each.getReason();
+      }
+    }
+    return "it does not report the capability " + capability;
+  }
 
   /// Whether the target is [#HOST], [#BRIDGE] or [#NONE]: managers allocate nothing in these.
   public static boolean isLocal(String target) {
@@ -54,5 +96,10 @@ public final class Networks {
   public static String bare(String address) {
     var slash = address.indexOf('/');
     return slash < 0 ? address : address.substring(0, slash);
+  }
+
+  /// Whether a member of a network may have this name or alias.
+  public static boolean isName(String name) {
+    return NAME.matcher(name).matches();
   }
 }

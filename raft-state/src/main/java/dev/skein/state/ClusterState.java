@@ -21,19 +21,27 @@ public final class ClusterState {
           0,
           Kinds.NUMBERED.stream().map(ObjectTable::empty).toArray(ObjectTable<?>[]::new),
           TaskIndex.empty(TaskIndex.BY_SLOT),
-          TaskIndex.empty(TaskIndex.BY_SERVICE));
+          TaskIndex.empty(TaskIndex.BY_SERVICE),
+          PersistentMap.empty());
 
   private final long index;
   // In the order of the kinds' numbers.
   private final ObjectTable<?>[] tables;
   private final TaskIndex serviceTasks;
   private final TaskIndex nodeTasks;
+  private final PersistentMap<String> claims;
 
-  ClusterState(long index, ObjectTable<?>[] tables, TaskIndex serviceTasks, TaskIndex nodeTasks) {
+  ClusterState(
+      long index,
+      ObjectTable<?>[] tables,
+      TaskIndex serviceTasks,
+      TaskIndex nodeTasks,
+      PersistentMap<String> claims) {
     this.index = index;
     this.tables = tables;
     this.serviceTasks = serviceTasks;
     this.nodeTasks = nodeTasks;
+    this.claims = claims;
   }
 
   public static ClusterState empty() {
@@ -89,6 +97,12 @@ public final class ClusterState {
 
   public PersistentMap<Task> tasks() {
     return objects(Kinds.TASK);
+  }
+
+  /// The ids of the objects that hold [Claims], by claim. The same instance in every later state
+  /// until one changes.
+  public PersistentMap<String> claims() {
+    return claims;
   }
 
   /// In the order of slots, then ids.

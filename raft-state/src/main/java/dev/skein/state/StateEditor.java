@@ -26,6 +26,7 @@ final class StateEditor {
   private final ObjectTable.Editor<?>[] tables;
   private final TaskIndex.Editor serviceTasks;
   private final TaskIndex.Editor nodeTasks;
+  private final PersistentMap.Editor<String> claims;
   private final List<ObjectChange<?>> changes = new ArrayList<>();
 
   // The proposer's clock in the current change set.
@@ -39,12 +40,14 @@ final class StateEditor {
     this.version = Version.newBuilder().setIndex(index).build();
     this.serviceTasks = base.serviceTasks().edit();
     this.nodeTasks = base.nodeTasks().edit();
+    this.claims = base.claims().edit();
   }
 
   ClusterState toState() {
     var edited = new ObjectTable<?>[tables.length];
     Arrays.setAll(edited, i -> tables[i].toTable());
-    return new ClusterState(index, edited, serviceTasks.toIndex(), nodeTasks.toIndex());
+    return new ClusterState(
+        index, edited, serviceTasks.toIndex(), nodeTasks.toIndex(), claims.toMap());
   }
 
   List<ObjectChange<?>> changes() {
@@ -184,6 +187,12 @@ final class StateEditor {
     if (wrong != null) {
       return wrong;
     }
+    for (var claim : Claims.of(after)) {
+      var owner = claims.get(claim);
+      if (owner != null && !owner.equals(kind.id(after))) {
+        return "%s is taken by %s".formatted(claim, owner);
+      }
+    }
     if (before == null && size(kind) >= kind.limit()) {
       return "the cluster has its limit of %d %ss".formatted(kind.limit(), kind);
     }
@@ -227,6 +236,12 @@ final class StateEditor {
 
   private <M extends Message> void store(ObjectChange<M> change) {
     table(change.kind()).store(change);
+    var held = Claims.of(change.before());
+    var holds = Claims.of(change.after());
+    if (!held.equals(holds)) {
+      held.forEach(claims::remove);
+      holds.forEach(claim -> claims.put(claim, change.id()));
+    }
     if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
       index(before, after);
     }

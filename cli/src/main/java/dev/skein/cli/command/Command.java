@@ -42,6 +42,8 @@ public sealed interface Command {
     NOTHING,
     /// Nodes.
     NODES,
+    /// Networks.
+    NETWORKS,
     /// Services.
     SERVICES,
     /// Configs.

@@ -16,6 +16,7 @@ final class CommandTree {
         List.of(
             new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
             new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
+            new Entry("network", "Manage networks", NetworkCommands::group),
             new Entry("service", "Manage services", ServiceCommands::group),
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),

@@ -140,6 +140,7 @@ final class CompletionCommand {
       case NOTHING -> List.of();
       case WORDS -> leaf.words();
       case NODES -> fromDaemon(context, "/nodes", "Description.Hostname");
+      case NETWORKS -> fromDaemon(context, "/networks", "Name");
       case SERVICES -> fromDaemon(context, "/services", "Spec.Name");
       case SECRETS -> fromDaemon(context, "/secrets", "Spec.Name");
       case CONFIGS -> fromDaemon(context, "/configs", "Spec.Name");

@@ -54,6 +54,7 @@ final class ServiceFlags {
             .byDefault("replicated"));
     flags.addAll(ScheduleFlags.create());
     flags.add(PUBLISH);
+    flags.addAll(NetworkFlags.create());
     flags.add(ENV);
     flags.add(Flag.list("env-file", (char) 0, "list", "Read environment variables from a file"));
     flags.addAll(FileFlags.create());
@@ -75,6 +76,7 @@ final class ServiceFlags {
     flags.add(
         Flag.of("args", "command", "Arguments of the command, as one text", CommandWords::split));
     both(flags, PUBLISH, "port", "Add or change a published port", "Remove by the target port");
+    flags.addAll(NetworkFlags.update());
     both(flags, ENV, "list", "Add or change an environment variable", "Remove a variable");
     both(flags, LABEL, "list", "Add or change a label (KEY=VALUE)", "Remove a label by its key");
     both(

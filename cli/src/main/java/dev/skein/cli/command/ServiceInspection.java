@@ -12,6 +12,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.value.GoDuration;
 import dev.skein.cli.value.ProcessRuntime;
 import dev.skein.cli.value.Quantity;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -29,21 +30,23 @@ final class ServiceInspection {
             "skein service inspect --format '{{.Spec.Mode.Replicated.Replicas}}' web")
         .does(
             (context, arguments) -> {
-              // The readable text shows effective values, including defaults.
-              boolean defaults = arguments.is("pretty");
               try (EngineClient client = context.client()) {
                 return Inspection.run(
                     context,
                     arguments,
                     "service",
-                    name ->
-                        client.object(
-                            Query.of("/services", name)
-                                .with("insertDefaults", Boolean.toString(defaults))
-                                .toString()),
+                    name -> fetch(client, name, arguments.is("pretty")),
                     ServiceInspection::pretty);
               }
             });
+  }
+
+  /// The readable text shows effective values, including defaults, and names instead of ids.
+  private static JsonObject fetch(EngineClient client, String name, boolean readable)
+      throws IOException {
+    Query query = Query.of("/services", name).with("insertDefaults", Boolean.toString(readable));
+    JsonObject service = client.object(query.toString());
+    return readable ? NetworkFlags.named(service, client) : service;
   }
 
   static String pretty(JsonObject service) {
@@ -65,6 +68,7 @@ final class ServiceInspection {
     container(Json.object(service, "Spec.TaskTemplate"), sheet);
     FileFlags.show(Json.object(service, "Spec"), sheet);
     resources(Json.object(service, "Spec.TaskTemplate.Resources"), sheet);
+    NetworkFlags.show(service, sheet);
     sheet.line("Endpoint Mode", endpointMode(service));
     ports(Json.array(service, "Endpoint.Ports"), sheet);
     return sheet.toString();

@@ -47,6 +47,7 @@ final class ServiceSpecEdit {
     ScheduleFlags.apply(spec, arguments);
     PlacementFlags.apply(spec, arguments);
     number("replicas-max-per-node", "TaskTemplate.Placement", "MaxReplicas");
+    NetworkFlags.apply(spec, arguments);
     rollout("update", "UpdateConfig");
     rollout("rollback", "RollbackConfig");
     Long unavailable = arguments.get("max-unavailable", Long.class);

@@ -58,6 +58,7 @@ final class ServiceUpdate {
                   () -> {
                     JsonObject read = ServiceCommands.require(client, name);
                     JsonObject spec = Json.make(read, "Spec");
+                    NetworkFlags.remove(spec, arguments, client);
                     edit(context, spec, arguments, command);
                     FileFlags.apply(spec, arguments, client);
                     ServiceCommands.warn(context, post(client, read, spec, false));

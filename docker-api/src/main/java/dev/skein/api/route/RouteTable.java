@@ -30,6 +30,7 @@ public final class RouteTable {
             new SystemRoutes(config, client, node, host, clock).routes(),
             new SwarmRoutes(client, node).routes(),
             new NodeRoutes(client, node).routes(),
+            new NetworkRoutes(client, node, clock).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),
             new TaskRoutes(client).routes(),
             new ConfigRoutes(client, Kinds.CONFIG).routes(),

@@ -70,7 +70,7 @@ final class Views {
     var json = ProtoJson.toJson(task);
     json.add("Labels", new JsonObject());
     json.add("Spec", ensureContainerSpec(ProtoJson.toJson(detail.getSpec())));
-    json.add("NetworksAttachments", new JsonArray());
+    json.add("NetworksAttachments", NetworkViews.attachments(task, detail.getNetworksList()));
     var portStatus = ensureObject(ensureObject(json, "Status"), "PortStatus");
     var hostPorts = hostPorts(task.getStatus().getPortsList());
     if (!hostPorts.isEmpty()) {

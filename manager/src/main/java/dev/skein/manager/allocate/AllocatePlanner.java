@@ -8,7 +8,6 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Slot;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Endpoint;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -18,7 +17,8 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /// Allocates published ports to services, then releases their tasks for scheduling. Until then, the
-/// status of a service's first task says what it waits for.
+/// status of a service's first task says what it waits for. [AddressPlanner] releases the tasks in
+/// overlay networks.
 public final class AllocatePlanner implements Planner {
   /// Tasks of a service released per round.
   private static final int RELEASED_PER_ROUND = 4_000;
@@ -58,7 +58,7 @@ public final class AllocatePlanner implements Planner {
     return ids;
   }
 
-  private static boolean hasNewTask(Lineage slot) {
+  static boolean hasNewTask(Lineage slot) {
     for (var task : slot.tasks()) {
       if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
         return true;
@@ -78,7 +78,8 @@ public final class AllocatePlanner implements Planner {
         plan.update(
             service.toBuilder()
                 .setEndpoint(
-                    Endpoint.newBuilder()
+                    service.getEndpoint().toBuilder()
+                        .clearPorts()
                         .setSpec(service.getSpec().getEndpointSpec())
                         .addAllPorts(allocated))
                 .build());
@@ -91,7 +92,8 @@ public final class AllocatePlanner implements Planner {
   private static void release(Service service, ClusterState state, Instant now, Plan.Builder plan) {
     var released = 0;
     for (var task : state.tasksOfService(service.getId())) {
-      if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
+      if (task.getStatus().getState() == TaskState.TASK_STATE_NEW
+          && Endpoints.overlays(service, task.getSpecVersion()).isEmpty()) {
         if (released++ == RELEASED_PER_ROUND) {
           plan.goOn(Slot.of(task));
           return;

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.PeerStatus;
@@ -95,6 +96,11 @@ public final class Admission {
       case Mutation.RemoveService(var request) -> services.remove(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
+      case Mutation.CreateObject(var request, var id) when request.getObject().hasNetwork() ->
+          NetworkAdmission.create(state, request.getObject().getNetwork().getSpec(), id);
+      case Mutation.RemoveObject(var request)
+          when request.getKind() == ObjectKind.OBJECT_KIND_NETWORK ->
+          NetworkAdmission.remove(state, request.getRef());
       case Mutation.UpdateCluster(var request) -> cluster.update(state, request);
       case Mutation.CreateObject(var request, var id) ->
           admissionOf(request.getObject()).create(state, request, id);

@@ -2,6 +2,8 @@ package dev.skein.manager.control;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.explain.ServiceExplanation;
+import dev.skein.manager.network.NetworkMembers;
+import dev.skein.manager.plan.Slot;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.stats.ClusterStats;
 import dev.skein.manager.stats.StatsView;
@@ -151,6 +153,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         object.setTask(view.task(task));
         response.setTaskDetail(view.detail(task));
       }
+      case OBJECT_KIND_NETWORK -> {
+        var network = Lookup.network(state, request.getRef());
+        object.setNetwork(network);
+        response.setNetworkDetail(NetworkMembers.detail(state, network.getId()));
+      }
       case OBJECT_KIND_CLUSTER -> object.setCluster(ObjectView.cluster(Lookup.cluster(state)));
       default -> {
         var kind = Kinds.of(request.getKindValue());
@@ -246,7 +253,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = Answer.await(store.read());
-          var view = new StatsView(state, stats.fresh(), ObjectView::taskName);
+          var view = new StatsView(state, stats.fresh(), Slot::taskName);
           try {
             return switch (request.getKind()) {
               case OBJECT_KIND_NODE -> view.of(Lookup.node(state, request.getRef()));
@@ -403,6 +410,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         () -> {
           var done = commit(new Mutation.CreateObject(request, ids.next()));
           return CreateObjectResponse.newBuilder()
+              .addAllWarnings(done.admitted().warnings())
               .setId(done.admitted().id())
               .setIndex(done.index())
               .build();

@@ -2,11 +2,13 @@ package dev.skein.manager.control;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import dev.skein.manager.plan.Slot;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.JobStatus;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -56,6 +58,13 @@ final class Events {
     }
     if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)) {
       return node(before, after);
+    }
+    if (change.of(Kinds.NETWORK) instanceof ObjectChange<Network>(_, var before, _)
+        && before != null) {
+      // A network's only change is the request to remove it, and users see it as removed then.
+      return before.getPendingDelete()
+          ? null
+          : named(new ObjectChange<>(Kinds.NETWORK, before, null));
     }
     // Users see a new version as its creation; former versions have no name any more.
     return change.object() instanceof Config config && config.getSuperseded()
@@ -170,7 +179,7 @@ final class Events {
     if (service != null) {
       labels(event, service.getSpec().getLabelsMap());
       event.putAttributes("service.name", service.getSpec().getName());
-      event.putAttributes("name", ObjectView.taskName(service.getSpec().getName(), task));
+      event.putAttributes("name", Slot.taskName(service.getSpec().getName(), task));
     }
     event.putAttributes("service.id", task.getServiceId());
     if (!task.getNodeId().isEmpty()) {

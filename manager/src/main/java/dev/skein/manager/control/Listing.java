@@ -83,6 +83,11 @@ final class Listing {
           }
         }
       }
+      case OBJECT_KIND_NETWORK -> {
+        for (var network : ObjectFilter.networks(state, request.getFiltersList())) {
+          add(Kinds.NETWORK.wrap(network));
+        }
+      }
       case OBJECT_KIND_CLUSTER -> {
         var cluster = state.cluster();
         if (cluster != null) {

@@ -4,8 +4,10 @@ import static dev.skein.manager.control.Rejection.invalid;
 import static dev.skein.manager.control.Rejection.notFound;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.plan.NodeNames;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -58,6 +60,11 @@ final class Lookup {
   static Task task(ClusterState state, String ref) throws Rejection {
     var byId = state.task(ref);
     return byId != null ? byId : byPrefix(Kinds.TASK, ref, state.tasks(), _ -> true);
+  }
+
+  /// Includes the predefined networks, and ignores those that are being removed.
+  static Network network(ClusterState state, String ref) throws Rejection {
+    return only(Kinds.NETWORK, ref, NetworkCatalog.matching(state, ref));
   }
 
   /// Finds an object of any other kind.

@@ -14,6 +14,9 @@ public final class Mutations {
   /// Maximum attempts when the state changes under a mutation.
   private static final int ATTEMPTS_MAX = 10;
 
+  /// The same for new objects: networks created at the same time all want the next free subnet.
+  private static final int CREATE_ATTEMPTS_MAX = 200;
+
   private final ClusterStore store;
   private final Admission admission;
   private final InstantSource clock;
@@ -53,7 +56,8 @@ public final class Mutations {
         var index = Answer.await(store.propose(ChangeSets.of(clock.instant(), admitted.changes())));
         return new Done(index, admitted);
       } catch (StatusException failure) {
-        if (attempt == ATTEMPTS_MAX
+        if (attempt
+                == (mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX)
             || !(failure.getStatus().getCause() instanceof StoreException.ConflictException)) {
           throw failure;
         }

@@ -1,11 +1,14 @@
 package dev.skein.manager.control;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.plan.Slot;
 import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Filter;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;
@@ -73,6 +76,22 @@ final class ObjectFilter {
             && filters.any("runtime", runtime(service.getSpec().getTaskTemplate()), String::equals);
   }
 
+  /// Only `dangling` needs the state. Each daemon applies the other filters itself, because workers
+  /// list networks too.
+  static List<Network> networks(ClusterState state, List<Filter> list) throws Rejection {
+    var filters = new Filters(list, Set.of("dangling"));
+    var dangling = filters.flag("dangling", true);
+    return NetworkCatalog.all(state).stream()
+        .filter(each -> filters.of("dangling").isEmpty() || isDangling(state, each) == dangling)
+        .toList();
+  }
+
+  private static boolean isDangling(ClusterState state, Network network) {
+    return !NetworkCatalog.isPredefined(network)
+        && !network.getSpec().getIngress()
+        && NetworkCatalog.user(state, network) == null;
+  }
+
   static Predicate<Node> nodes(List<Filter> list) throws Rejection {
     var filters = new Filters(list, NODE);
     var roles =
@@ -119,7 +138,7 @@ final class ObjectFilter {
               && (nodes.isEmpty() || nodes.contains(task.getNodeId()))
               && filters.prefix("id", task.getId())
               && filters.prefixIgnoringCase(
-                  "name", ObjectView.taskName(service.getSpec().getName(), task))
+                  "name", Slot.taskName(service.getSpec().getName(), task))
               && (desired.isEmpty() || desired.contains(ObjectView.desired(task)))
               && filters.labels("label", service.getSpec().getLabelsMap())
               && filters.any(

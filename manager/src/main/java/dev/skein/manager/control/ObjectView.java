@@ -19,11 +19,13 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskDetail;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.Revisions;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
 final class ObjectView {
@@ -114,7 +116,13 @@ final class ObjectView {
       return TaskDetail.getDefaultInstance();
     }
     var revision = Revisions.find(service, task.getSpecVersion());
+    var networks = state.objects(Kinds.NETWORK);
     return TaskDetail.newBuilder()
+        .addAllNetworks(
+            task.getAttachmentsList().stream()
+                .map(each -> networks.get(each.getNetworkId()))
+                .filter(Objects::nonNull)
+                .toList())
         .setServiceName(service.getSpec().getName())
         .setSpec(revision == null ? service.getSpec().getTaskTemplate() : revision.getTask())
         .build();
@@ -160,11 +168,5 @@ final class ObjectView {
   private boolean isOnLostNode(Task task) {
     var node = state.node(task.getNodeId());
     return node == null || node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
-  }
-
-  /// A task's name as in Docker: `web.1.TASK`, or `agent.NODE.TASK` for a global service.
-  static String taskName(String serviceName, Task task) {
-    var place = task.getSlot() == 0 ? task.getNodeId() : Integer.toString(task.getSlot());
-    return serviceName + "." + place + "." + task.getId();
   }
 }

@@ -43,7 +43,7 @@ final class ServiceAdmission {
 
   Admitted create(ClusterState state, CreateServiceRequest request, String id, Instant now)
       throws Rejection {
-    var spec = request.getSpec();
+    var spec = ServiceNetworks.resolved(state, request.getSpec());
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     TaskSpecRules.checkChange(TaskSpec.getDefaultInstance(), spec.getTaskTemplate());
@@ -85,7 +85,9 @@ final class ServiceAdmission {
         request.getKeepBeyondDocker()
             ? BeyondDocker.kept(service.getSpec(), request.getSpec())
             : request.getSpec();
-    var spec = request.getRollback() ? Updates.previousSpec(service) : given;
+    var spec =
+        ServiceNetworks.resolved(
+            state, request.getRollback() ? Updates.previousSpec(service) : given);
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);

@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.network.NetworkFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
@@ -39,6 +41,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -62,6 +65,7 @@ public final class DispatcherCore {
   private final DetailWrites details = new DetailWrites();
   private final Drains drains;
   private final MeshTable mesh;
+  private final NetworkFeed networks;
   private final Presence presence;
   private final List<DispatchEffect> effects = new ArrayList<>();
   private ClusterState state;
@@ -83,7 +87,8 @@ public final class DispatcherCore {
     timing = timing(state);
     presence = new Presence(state, timing, standstill, this::warn, now);
     mesh = new MeshTable(state);
-    drains = new Drains(state, mesh, this::mayBeSignalled, now);
+    networks = new NetworkFeed(state, this::sendNetworks);
+    drains = new Drains(state, mesh, networks, this::mayBeSignalled, now);
     managers = managers(state);
   }
 
@@ -130,6 +135,7 @@ public final class DispatcherCore {
     presence.opened(nodeId, hello.getAddr(), now);
     described(nodeId, hello.getDescription());
     accept(opened);
+    networks.subscribe(nodeId, hello.getDescription());
     send(opened, DispatcherMessage.newBuilder().setNode(node));
     send(opened, DispatcherMessage.newBuilder().setManagers(managers));
     var assigned =
@@ -158,10 +164,14 @@ public final class DispatcherCore {
       case TASK_STATUSES -> report(from, message.getTaskStatuses(), now);
       // No limit: the list may name every task of the cluster.
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
-      case NETWORKS_APPLIED -> {}
+      case NETWORKS_APPLIED ->
+          drains.applied(from.nodeId, message.getNetworksApplied().getSequence());
       case STATS -> measured(from, message.getStats(), now);
       case MESH_WAITING -> wanted(from, message.getMeshWaiting().getServiceIdsList(), now);
-      case DESCRIPTION -> described(from.nodeId, message.getDescription());
+      case DESCRIPTION -> {
+        described(from.nodeId, message.getDescription());
+        networks.subscribe(from.nodeId, message.getDescription());
+      }
       case LEAVING -> {
         presence.left(from.nodeId);
         drains.gone(from.nodeId);
@@ -193,6 +203,7 @@ public final class DispatcherCore {
     switch (event) {
       case Commit commit -> {
         mesh.committed(commit);
+        networks.committed(commit);
         for (var change : commit.changes()) {
           var task = change.of(Kinds.TASK);
           var node = change.of(Kinds.NODE);
@@ -208,6 +219,7 @@ public final class DispatcherCore {
       case Resync ignored -> {
         // The missed changes are unknown, so every agent starts over with the current state.
         mesh.reset(state);
+        networks.reset(state);
         clusterChanged();
         for (var session : List.copyOf(sessions.values())) {
           end(session, Status.Code.UNAVAILABLE, "the manager has to begin again", now);
@@ -481,7 +493,9 @@ public final class DispatcherCore {
     } else if (before == null) {
       presence.expect(after, now);
     } else if (session != null
-        && (!before.getSpec().equals(after.getSpec()) || before.getRole() != after.getRole())) {
+        && (!before.getSpec().equals(after.getSpec())
+            || before.getRole() != after.getRole()
+            || !before.getContainerAttachmentsList().equals(after.getContainerAttachmentsList()))) {
       send(session, DispatcherMessage.newBuilder().setNode(after));
     }
     if (before == null
@@ -554,6 +568,7 @@ public final class DispatcherCore {
     sessions.remove(session.key);
     byNode.remove(session.nodeId, session);
     touched.remove(session);
+    networks.unsubscribe(session.nodeId);
     statuses.closed(session.key);
   }
 
@@ -566,6 +581,12 @@ public final class DispatcherCore {
       send(session, DispatcherMessage.newBuilder().setFiles(files));
     }
     send(session, DispatcherMessage.newBuilder().setAssignments(assignments));
+  }
+
+  private void sendNetworks(String nodeId, NetworkUpdate update) {
+    send(
+        Objects.requireNonNull(byNode.get(nodeId)),
+        DispatcherMessage.newBuilder().setNetworks(update));
   }
 
   private void sendMesh(NodeSession session, List<MeshUpdate> parts) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.network.NetworkFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -21,13 +22,15 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Holds back the signal to a stopping task while meshes have connections to it. The task is
-/// released when every node's mesh has let go of it, or when its stop grace period is over.
+/// released when every node's mesh has let go of it and the nodes of its networks have taken it out
+/// of their virtual IPs and DNS, or when its stop grace period is over.
 ///
 /// A node may have connections until it is down or its daemon stopped in order, even without a
 /// session, so a new leader waits for nodes that have yet to connect. Not thread-safe.
 final class Drains {
 
   private final MeshTable mesh;
+  private final NetworkFeed networks;
   private final BiConsumer<String, String> release;
   private final Set<String> nodes = new HashSet<>();
   private final Map<String, Drain> drains = new HashMap<>();
@@ -36,8 +39,14 @@ final class Drains {
 
   /// @param mesh tells which tasks are endpoints
   /// @param release takes a node's id and the id of a task that the node may signal now
-  Drains(ClusterState state, MeshTable mesh, BiConsumer<String, String> release, Instant now) {
+  Drains(
+      ClusterState state,
+      MeshTable mesh,
+      NetworkFeed networks,
+      BiConsumer<String, String> release,
+      Instant now) {
     this.mesh = mesh;
+    this.networks = networks;
     this.release = release;
     state.nodes().values().stream()
         .filter(node -> node.getStatus().getState() != NodeState.NODE_STATE_DOWN)
@@ -51,6 +60,9 @@ final class Drains {
     private final String nodeId;
     private final Instant deadline;
     private final Set<String> letGo = new HashSet<>();
+    // The network update that each node has yet to apply.
+    private final Map<String, Long> unaware = new HashMap<>();
+    private boolean published;
     private boolean released;
 
     private Drain(Task task, Instant deadline) {
@@ -83,8 +95,12 @@ final class Drains {
     }
     if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING) {
       end(task.getId());
-    } else if (!drains.containsKey(task.getId()) && mesh.contains(state, task)) {
+    } else if (!drains.containsKey(task.getId())
+        && (mesh.contains(state, task) || task.getAttachmentsCount() > 0)) {
       var drain = new Drain(task, now.plus(stopGrace(state, task)));
+      drain.published = mesh.contains(state, task);
+      drain.unaware.putAll(networks.unaware(task));
+      drain.unaware.keySet().retainAll(nodes);
       drains.put(drain.taskId, drain);
       byDeadline.add(drain);
       releaseIfLetGo(drain);
@@ -124,6 +140,7 @@ final class Drains {
     nodes.add(nodeId);
     for (var drain : drains.values()) {
       drain.letGo.remove(nodeId);
+      drain.unaware.replace(nodeId, 1L);
       if (drain.released && drain.nodeId.equals(nodeId)) {
         release.accept(nodeId, drain.taskId);
       }
@@ -135,6 +152,7 @@ final class Drains {
   void gone(String nodeId) {
     if (nodes.remove(nodeId)) {
       for (var drain : drains.values()) {
+        drain.unaware.remove(nodeId);
         drain.letGo.remove(nodeId);
         releaseIfLetGo(drain);
       }
@@ -155,8 +173,19 @@ final class Drains {
     }
   }
 
+  /// A node has applied its network updates up to this one.
+  void applied(String nodeId, long sequence) {
+    networks.applied(nodeId, sequence);
+    for (var drain : drains.values()) {
+      if (drain.unaware.getOrDefault(nodeId, Long.MAX_VALUE) <= sequence) {
+        drain.unaware.remove(nodeId);
+        releaseIfLetGo(drain);
+      }
+    }
+  }
+
   private void releaseIfLetGo(Drain drain) {
-    if (drain.letGo.size() >= nodes.size()) {
+    if (drain.unaware.isEmpty() && (!drain.published || drain.letGo.size() >= nodes.size())) {
       release(drain);
     }
   }

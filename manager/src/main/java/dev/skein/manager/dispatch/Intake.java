@@ -3,7 +3,9 @@ package dev.skein.manager.dispatch;
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Timestamp;
+import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.EngineDescription;
@@ -65,6 +67,7 @@ public final class Intake {
   static final long COUNT = 999_999_999_999_999_999L;
 
   private static final int REMARKS = 8;
+  private static final int WIREGUARD_KEY_BYTES = 32;
   private static final int PORT = 65_535;
   // Protobuf timestamps cover the years 1 to 9999.
   private static final long SECONDS_MIN = -62_135_596_800L;
@@ -108,7 +111,41 @@ public final class Intake {
     taken.setFeatureLevel((int) amount("feature level", told.getFeatureLevel()));
     taken.addAllCapabilities(
         some("capabilities", told.getCapabilitiesList(), this::capability, Capability::getName));
+    networks(told, taken);
     return taken.build();
+  }
+
+  /// Other nodes put these values into their kernels and name servers.
+  private void networks(NodeDescription told, NodeDescription.Builder taken) {
+    var address =
+        NumericAddress.parse(line("data path address", told.getDataPathAddr(), WORD_CHARS));
+    if (address.isPresent()) {
+      taken.setDataPathAddr(address.get().getHostAddress());
+    } else if (!told.getDataPathAddr().isEmpty()) {
+      remark("a data path address that is no IP address");
+    }
+    if (told.getWireguardKey().size() == WIREGUARD_KEY_BYTES) {
+      taken.setWireguardKey(told.getWireguardKey());
+    } else if (!told.getWireguardKey().isEmpty()) {
+      remark("a WireGuard key of %d bytes", told.getWireguardKey().size());
+    }
+    taken.addAllContainerNetworks(
+        some(
+            "networks of containers",
+            told.getContainerNetworksList(),
+            Intake::container,
+            each -> each));
+  }
+
+  private static @Nullable ContainerNetwork container(ContainerNetwork told) {
+    // No task has such an id, so a container can't pose as one.
+    return told.getContainerId().matches("[0-9a-f]{64}") && isWord(told.getTarget())
+        ? ContainerNetwork.newBuilder()
+            .setContainerId(told.getContainerId())
+            .setTarget(told.getTarget())
+            .addAllNames(told.getNamesList())
+            .build()
+        : null;
   }
 
   private Resources resources(Resources told) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
@@ -40,6 +41,7 @@ final class Presence {
   private final NodeWrites writes = new NodeWrites();
   private final BiConsumer<String, String> warn;
   private DispatcherTiming timing;
+  private int featureLevel;
 
   private record Deadline(Instant at, String nodeId) {}
 
@@ -68,6 +70,7 @@ final class Presence {
       Instant now) {
     this.timing = timing;
     this.warn = warn;
+    this.featureLevel = Features.level(state.cluster());
     for (var node : state.nodes().values()) {
       expect(node, standstill ? timing.standstill() : timing.takeover(), now);
     }
@@ -261,6 +264,11 @@ final class Presence {
   ///
   /// @param number supplies the next proposal number
   Map<Long, ChangeSet> writes(ClusterState state, Instant now, LongSupplier number) {
+    var level = Features.level(state.cluster());
+    if (level != featureLevel) {
+      featureLevel = level;
+      entries.keySet().forEach(writes::mark);
+    }
     return writes.next(
         state,
         now,
@@ -273,7 +281,7 @@ final class Presence {
   }
 
   /// The node as it should be; null when the log already has it so.
-  private static @Nullable Node wanted(Entry entry, Node node, Instant now) {
+  private @Nullable Node wanted(Entry entry, Node node, Instant now) {
     var status = node.getStatus();
     if (entry.judged
         && (status.getState() != entry.state || !status.getMessage().equals(entry.message))) {
@@ -291,6 +299,10 @@ final class Presence {
     var wanted = node.toBuilder().setStatus(status);
     if (description != null) {
       wanted.setDescription(description);
+      // Older managers would stop at fields that they don't know.
+      description.getAllFields().keySet().stream()
+          .filter(field -> Features.needs(field) > featureLevel)
+          .forEach(wanted.getDescriptionBuilder()::clearField);
     }
     if (entry.judged && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();

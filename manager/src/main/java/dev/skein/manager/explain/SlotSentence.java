@@ -1,5 +1,6 @@
 package dev.skein.manager.explain;
 
+import dev.skein.manager.plan.Endpoints;
 import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.NodeNames;
 import dev.skein.manager.plan.Slot;
@@ -54,7 +55,7 @@ record SlotSentence(ClusterState state, Service service, ServiceRevisions revisi
       return waitsToStart(task);
     }
     return switch (status.getState()) {
-      case TASK_STATE_NEW -> "waits for the service's published ports" + because(status);
+      case TASK_STATE_NEW -> waitsForAllocation(task);
       case TASK_STATE_PENDING -> "waits for a node" + because(status);
       case TASK_STATE_ASSIGNED -> "was given to node %s, which has not begun".formatted(node(task));
       case TASK_STATE_ACCEPTED, TASK_STATE_PREPARING, TASK_STATE_READY ->
@@ -62,6 +63,11 @@ record SlotSentence(ClusterState state, Service service, ServiceRevisions revisi
       case TASK_STATE_STARTING -> starting(task);
       default -> running(task);
     };
+  }
+
+  private String waitsForAllocation(Task task) {
+    var what = Endpoints.isAllocated(service) ? "an address" : "the service's published ports";
+    return "waits for " + what + because(task.getStatus());
   }
 
   private static String because(TaskStatus status) {
@@ -91,6 +97,9 @@ record SlotSentence(ClusterState state, Service service, ServiceRevisions revisi
     var at = task.hasStartAfter() ? Times.instant(task.getStartAfter()) : Instant.MIN;
     if (now.isBefore(at)) {
       return "starts " + whenDelayIsOver(task) + lastEnd(task);
+    }
+    if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
+      return waitsForAllocation(task);
     }
     if (Lineage.wasNeverAssigned(task)) {
       return "waits for a node" + because(task.getStatus());

@@ -1,5 +1,6 @@
 package dev.skein.manager.loop;
 
+import dev.skein.manager.allocate.AddressPlanner;
 import dev.skein.manager.allocate.AllocatePlanner;
 import dev.skein.manager.member.FeaturePlanner;
 import dev.skein.manager.plan.Planner;
@@ -29,6 +30,7 @@ public final class Planners {
     return List.of(
         new FeaturePlanner(Features.PROGRAM),
         new AllocatePlanner(),
+        new AddressPlanner(),
         new RunPlanner(),
         new ReconcilePlanner(tasks),
         new RearrangePlanner(tasks, ids),

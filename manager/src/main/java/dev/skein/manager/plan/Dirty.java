@@ -54,7 +54,7 @@ public final class Dirty {
       nodes.add(change.id());
     } else if (change.object() instanceof Config config) {
       superseded |= config.getSuperseded();
-    } else if (change.is(Kinds.CLUSTER)) {
+    } else if (change.is(Kinds.CLUSTER) || change.is(Kinds.NETWORK)) {
       cluster = true;
     }
   }
@@ -92,7 +92,7 @@ public final class Dirty {
     return superseded || everything;
   }
 
-  /// Whether the cluster's own object changed.
+  /// Whether the cluster's own object or a network changed.
   public boolean cluster() {
     return cluster;
   }

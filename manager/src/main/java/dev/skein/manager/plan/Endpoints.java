@@ -1,9 +1,12 @@
 package dev.skein.manager.plan;
 
+import dev.skein.model.Networks;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
+import dev.skein.state.Revisions;
+import java.util.List;
 
 /// Published ports of services, with defaults for unset fields.
 public final class Endpoints {
@@ -16,6 +19,14 @@ public final class Endpoints {
     return wanted.getPortsCount() == 0
         ? endpoint.getPortsCount() == 0
         : endpoint.getSpec().equals(wanted) && endpoint.getPortsCount() == wanted.getPortsCount();
+  }
+
+  /// The ids of the overlay networks in which a task of this revision needs addresses.
+  public static List<String> overlays(Service service, long specVersion) {
+    var earlier =
+        service.getSpecVersion() == specVersion ? null : Revisions.find(service, specVersion);
+    return Networks.overlays(
+        earlier == null ? service.getSpec().getTaskTemplate() : earlier.getTask());
   }
 
   /// The port's protocol; TCP by default.

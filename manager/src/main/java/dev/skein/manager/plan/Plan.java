@@ -2,6 +2,7 @@ package dev.skein.manager.plan;
 
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -48,6 +49,14 @@ public record Plan(List<Change> changes, List<Wake> wakes) {
 
     public void update(Cluster cluster) {
       changes.add(ChangeSets.update(cluster));
+    }
+
+    public void update(Node node) {
+      changes.add(ChangeSets.update(node));
+    }
+
+    public void remove(Network network) {
+      changes.add(ChangeSets.remove(Kinds.NETWORK, network.getId(), network.getVersion()));
     }
 
     public void remove(Node node) {

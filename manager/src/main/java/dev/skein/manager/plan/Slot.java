@@ -80,4 +80,10 @@ public record Slot(String serviceId, int number, String nodeId, long iteration)
     var byNode = nodeId.compareTo(other.nodeId);
     return byNode != 0 ? byNode : Long.compare(iteration, other.iteration);
   }
+
+  /// A task's name as in Docker: `web.1.TASK`, or `agent.NODE.TASK` for a global service.
+  public static String taskName(String serviceName, Task task) {
+    var place = task.getSlot() == 0 ? task.getNodeId() : Integer.toString(task.getSlot());
+    return serviceName + "." + place + "." + task.getId();
+  }
 }

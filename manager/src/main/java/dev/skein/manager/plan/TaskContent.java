@@ -9,6 +9,7 @@ import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.FileTarget;
 import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
@@ -30,7 +31,7 @@ import java.util.function.Function;
 /// | changed | new tasks |
 /// |---|---|
 /// | command, environment, directory, user, container labels, health check, way to stop | yes |
-/// | limits and reservations, endpoint | yes, as in Docker |
+/// | limits and reservations, networks, endpoint | yes, as in Docker |
 /// | counter of forced updates | yes |
 /// | placement | only if a task may not stay on its node, as in Docker |
 /// | restart policy | no: the managers apply the new one at once |
@@ -78,6 +79,11 @@ public final class TaskContent {
     return spec.toBuilder()
         .clearPlacement()
         .clearRestartPolicy()
+        .clearNetworks()
+        .addAllNetworks(
+            spec.getNetworksList().stream()
+                .sorted(Comparator.comparing(NetworkAttachmentConfig::getTarget))
+                .toList())
         .setRuntime(isProcess ? PROCESS : CONTAINER)
         .setContainerSpec(
             isProcess ? process(spec.getContainerSpec()) : container(spec.getContainerSpec()))

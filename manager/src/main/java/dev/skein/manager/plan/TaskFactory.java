@@ -22,7 +22,8 @@ public final class TaskFactory {
   /// @param desired READY to prepare and wait, or RUNNING
   public Task.Builder create(
       Service service, Slot slot, long specVersion, TaskState desired, Instant now) {
-    var allocated = Endpoints.isAllocated(service);
+    var allocated =
+        Endpoints.isAllocated(service) && Endpoints.overlays(service, specVersion).isEmpty();
     var task = Task.newBuilder();
     if (Jobs.isJob(service)) {
       task.setJobIteration(Version.newBuilder().setIndex(slot.iteration()));

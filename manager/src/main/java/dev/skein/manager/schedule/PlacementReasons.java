@@ -87,6 +87,8 @@ public final class PlacementReasons {
                   requirements.platforms().stream()
                       .map(PlacementReasons::text)
                       .collect(Collectors.joining(" or ")));
+      case NETWORK ->
+          "the node cannot join the service's networks: " + requirements.networkLack(node);
       case HOST_PORT ->
           "a host port is in use there, one of "
               + requirements.hostPorts().stream()

@@ -9,6 +9,7 @@ public enum Refusal {
   RESOURCES("insufficient resources"),
   CONSTRAINTS("scheduling constraints not satisfied"),
   PLATFORM("unsupported platform"),
+  NETWORK("networks not available"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");
@@ -25,7 +26,7 @@ public enum Refusal {
     return switch (this) {
       case NOT_READY, NOT_AVAILABLE -> count + " " + text;
       case RUNTIME -> "runtime " + runtime + " not available on " + count;
-      case RESOURCES, CONSTRAINTS, PLATFORM, HOST_PORT, MAX_REPLICAS, STARTING ->
+      case RESOURCES, CONSTRAINTS, PLATFORM, NETWORK, HOST_PORT, MAX_REPLICAS, STARTING ->
           text + " on " + count;
     };
   }

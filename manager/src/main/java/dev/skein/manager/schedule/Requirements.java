@@ -1,8 +1,10 @@
 package dev.skein.manager.schedule;
 
 import dev.skein.manager.plan.TaskContent;
+import dev.skein.model.Networks;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -27,6 +29,7 @@ public record Requirements(
     List<Platform> platforms,
     Resources reservations,
     List<HostPort> hostPorts,
+    List<NetworkAttachmentConfig> networks,
     List<String> spreadOver,
     long maxReplicasPerNode,
     Placement placement) {
@@ -43,6 +46,7 @@ public record Requirements(
         placement.getPlatformsList(),
         task.getResources().getReservations(),
         HostPort.of(revision.getEndpoint()),
+        task.getNetworksList(),
         placement.getPreferencesList().stream()
             .map(preference -> preference.getSpread().getSpreadDescriptor())
             .toList(),
@@ -93,6 +97,9 @@ public record Requirements(
     if (!hasRuntime(node)) {
       return Refusal.RUNTIME;
     }
+    if (networkLack(node) != null) {
+      return Refusal.NETWORK;
+    }
     if (!constraintsHold(node)) {
       return Refusal.CONSTRAINTS;
     }
@@ -117,6 +124,23 @@ public record Requirements(
       }
     }
     return false;
+  }
+
+  /// Why the node can't give a task its networks; null if it can.
+  @Nullable String networkLack(Node node) {
+    for (var network : networks) {
+      if (network.getTarget().equals(Networks.HOST)) {
+        continue;
+      }
+      var lack = Networks.lack(node.getDescription(), Networks.OVERLAY_CAPABILITY);
+      if (lack == null && network.getEncrypted()) {
+        lack = Networks.lack(node.getDescription(), Networks.ENCRYPTION_CAPABILITY);
+      }
+      if (lack != null) {
+        return lack;
+      }
+    }
+    return null;
   }
 
   boolean constraintsHold(Node node) {

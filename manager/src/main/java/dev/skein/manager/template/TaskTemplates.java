@@ -122,6 +122,11 @@ public final class TaskTemplates {
     return child;
   }
 
+  /// One text of the task's spec, expanded.
+  public static String expanded(String text, Service service, Node node, Task task) {
+    return text.contains("{{") ? new Values(context(service, node, task)).in(text) : text;
+  }
+
   /// The task's spec with all templates expanded.
   public static TaskSpec expanded(TaskSpec spec, Service service, Node node, Task task) {
     if (texts(spec.getContainerSpec()).stream().noneMatch(TaskTemplates::isTemplate)) {

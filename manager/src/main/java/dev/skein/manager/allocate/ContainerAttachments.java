@@ -1,0 +1,87 @@
+package dev.skein.manager.allocate;
+
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.ContainerAttachment;
+import dev.skein.proto.v1.ContainerNetwork;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Node;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Objects;
+
+/// Answers the one-off containers of a node that ask to join networks.
+
+final class ContainerAttachments {
+  private static final int NAMES_MAX = 16;
+
+  private ContainerAttachments() {}
+
+  /// One answer for each request of the node. Earlier answers stay as they are.
+  static List<ContainerAttachment> of(Node node, ClusterState state, Addresses addresses) {
+    var earlier = new HashMap<ContainerNetwork, ContainerAttachment>();
+    node.getContainerAttachmentsList().forEach(each -> earlier.put(each.getRequest(), each));
+    var requests = node.getDescription().getContainerNetworksList();
+    var kept = requests.stream().map(earlier::get).filter(Objects::nonNull).toList();
+    if (kept.size() < earlier.size()) {
+      // New requests wait for the next round: they may need what this one frees.
+      return kept;
+    }
+    var answers = new ArrayList<ContainerAttachment>();
+    for (var request : requests) {
+      var answer = earlier.get(request);
+      answers.add(answer != null ? answer : answer(request, node, state, addresses));
+    }
+    return answers;
+  }
+
+  private static ContainerAttachment answer(
+      ContainerNetwork request, Node node, ClusterState state, Addresses addresses) {
+    var answer = ContainerAttachment.newBuilder().setRequest(request);
+    try {
+      var id = network(request, node, state).getId();
+      var claim = Claims.in(id, request.getContainerId());
+      if (!addresses.isFree(claim)) {
+        throw new Addresses.Unavailable(
+            "the container is already in network " + request.getTarget());
+      }
+      answer.setAttachment(addresses.take(List.of(id)).getFirst());
+      addresses.claim(claim);
+    } catch (Addresses.Unavailable unavailable) {
+      answer.setRefusal(unavailable.reason());
+    }
+    return answer.build();
+  }
+
+  private static Network network(ContainerNetwork request, Node node, ClusterState state)
+      throws Addresses.Unavailable {
+    if (request.getNamesCount() > NAMES_MAX
+        || !request.getNamesList().stream().allMatch(Networks::isName)) {
+      throw new Addresses.Unavailable(
+          "a container may have %d names in a network, of letters, digits, '-', '_' and '.'"
+              .formatted(NAMES_MAX));
+    }
+    var found = NetworkCatalog.matching(state, request.getTarget());
+    if (found.size() != 1) {
+      throw new Addresses.Unavailable(
+          "network " + request.getTarget() + (found.isEmpty() ? " not found" : " is ambiguous"));
+    }
+    var spec = found.getFirst().getSpec();
+    if (!spec.getAttachable()) {
+      throw new Addresses.Unavailable(
+          "network %s is not manually attachable: create it with --attachable"
+              .formatted(spec.getName()));
+    }
+    var needed =
+        Networks.isEncrypted(spec) ? Networks.ENCRYPTION_CAPABILITY : Networks.OVERLAY_CAPABILITY;
+    if (Networks.lack(node.getDescription(), needed) != null) {
+      throw new Addresses.Unavailable(
+          "network %s needs the capability %s: `skein info` says why this node lacks it"
+              .formatted(spec.getName(), needed));
+    }
+    return found.getFirst();
+  }
+}

@@ -1,0 +1,229 @@
+package dev.skein.manager.control;
+
+import static dev.skein.manager.control.Rejection.alreadyExists;
+import static dev.skein.manager.control.Rejection.exhausted;
+import static dev.skein.manager.control.Rejection.invalid;
+import static dev.skein.manager.control.Rejection.precondition;
+
+import dev.skein.manager.control.Admission.Admitted;
+import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.network.Subnet;
+import dev.skein.manager.plan.Lineage;
+import dev.skein.manager.plan.NodeNames;
+import dev.skein.model.Cidr;
+import dev.skein.model.Networks;
+import dev.skein.model.NumericAddress;
+import dev.skein.proto.v1.IpamConfig;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Limits;
+import java.util.ArrayList;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/// Validates the creation and removal of networks, and gives a new one its subnets and VXLAN id.
+/// The state refuses two networks that were given the same; the later one is then admitted again.
+final class NetworkAdmission {
+  private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}");
+  private static final Set<String> OPTIONS = Set.of(Networks.ENCRYPTED_OPTION, Networks.MTU_OPTION);
+  private static final int SPEC_BYTES = 16 << 10;
+  private static final int VNI_MIN = NetworkCatalog.INGRESS_VNI + 1;
+  private static final int VNI_COUNT = (1 << 24) - VNI_MIN;
+
+  /// Leaves tasks the 576 bytes that IPv4 expects, after the headers of VXLAN and WireGuard.
+  private static final int MTU_MIN = 750;
+
+  private static final int MTU_MAX = 65_535;
+
+  private NetworkAdmission() {}
+
+  static Admitted create(ClusterState state, NetworkSpec spec, String id) throws Rejection {
+    check(spec);
+    checkName(state, spec);
+    if (spec.getIngress()) {
+      checkIngress(state, spec);
+    }
+    if (Networks.isEncrypted(spec)) {
+      checkEncryption(state, spec);
+    }
+    if (state.objects(Kinds.NETWORK).size() >= Limits.NETWORKS) {
+      throw exhausted(
+          "the cluster has its limit of %d networks: remove some first", Limits.NETWORKS);
+    }
+    var network = Network.newBuilder().setId(id).setSpec(spec).setVni(vni(state, id));
+    network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
+    addSubnets(state, spec, network);
+    var warnings =
+        Stream.concat(
+                spec.getOptionsMap().keySet().stream().filter(key -> !OPTIONS.contains(key)),
+                spec.getIpam().getOptionsMap().keySet().stream())
+            .map(key -> "the option " + key + " has no effect")
+            .toList();
+    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, network.build())).with(warnings);
+  }
+
+  static Admitted remove(ClusterState state, String ref) throws Rejection {
+    var network = Lookup.network(state, ref);
+    var id = network.getId();
+    if (Networks.isLocal(id)) {
+      throw precondition("%s is a pre-defined network and cannot be removed", id);
+    }
+    var user = NetworkCatalog.user(state, network);
+    if (user != null) {
+      throw precondition("network %s is in use by %s", network.getSpec().getName(), user);
+    }
+    return Admitted.of(
+        id,
+        id.equals(NetworkCatalog.INGRESS)
+            ? ChangeSets.update(Lookup.cluster(state).toBuilder().setIngressRemoved(true).build())
+            : ChangeSets.update(Kinds.NETWORK, network.toBuilder().setPendingDelete(true).build()));
+  }
+
+  private static void check(NetworkSpec spec) throws Rejection {
+    if (spec.getSerializedSize() > SPEC_BYTES) {
+      throw exhausted(
+          "the network's spec of %d bytes exceeds the limit of %d",
+          spec.getSerializedSize(), SPEC_BYTES);
+    }
+    ServiceSpecRules.checkLabels("network", spec.getLabelsMap());
+    if (!Set.of("", Networks.OVERLAY).contains(spec.getDriver())) {
+      throw invalid(
+          "network driver '%s' is not supported: use --driver overlay, with --attachable for"
+              + " one-off containers",
+          spec.getDriver());
+    }
+    if (!Set.of("", "default").contains(spec.getIpam().getDriver())) {
+      throw invalid("IPAM driver '%s' is not supported: leave it out", spec.getIpam().getDriver());
+    }
+    var mtu = spec.getOptionsMap().get(Networks.MTU_OPTION);
+    if (mtu != null
+        && (!mtu.matches("[0-9]{1,5}")
+            || Networks.mtu(spec) < MTU_MIN
+            || Networks.mtu(spec) > MTU_MAX)) {
+      throw invalid("invalid MTU '%s': use a number from %d to %d", mtu, MTU_MIN, MTU_MAX);
+    }
+  }
+
+  private static void checkName(ClusterState state, NetworkSpec spec) throws Rejection {
+    var name = spec.getName();
+    if (!NAME.matcher(name).matches()) {
+      throw invalid(
+          "invalid network name '%s': use 1 to 128 of a-z, A-Z, 0-9, '-', '_' and '.', beginning"
+              + " with a letter or digit",
+          name);
+    }
+    if (name.equals("default")) {
+      throw invalid("the network name 'default' is reserved: use another one");
+    }
+    if (NetworkCatalog.all(state).stream()
+        .anyMatch(each -> each.getSpec().getName().equalsIgnoreCase(name))) {
+      throw alreadyExists("network with name %s already exists", name);
+    }
+  }
+
+  private static void checkIngress(ClusterState state, NetworkSpec spec) throws Rejection {
+    var present = NetworkCatalog.ingress(state);
+    if (present != null) {
+      throw alreadyExists(
+          "ingress network (%s) is already present: remove it first", present.getSpec().getName());
+    }
+    if (spec.getAttachable() || spec.getInternal() || Networks.isEncrypted(spec)) {
+      throw invalid("an ingress network cannot be attachable, internal or encrypted");
+    }
+  }
+
+  private static void checkEncryption(ClusterState state, NetworkSpec spec) throws Rejection {
+    for (var node : state.nodes().values()) {
+      var lack = Networks.lack(node.getDescription(), Networks.ENCRYPTION_CAPABILITY);
+      if (lack != null && !Lineage.isDown(node)) {
+        throw precondition(
+            "network %s cannot be encrypted on node %s: %s",
+            spec.getName(), NodeNames.of(node), lack);
+      }
+    }
+  }
+
+  /// Derived from the id instead of counted: a node that is cut off may still use the VXLAN id of a
+  /// network that was just removed.
+  private static int vni(ClusterState state, String id) {
+    for (var hash = id.hashCode(); ; hash++) {
+      var vni = VNI_MIN + Math.floorMod(hash, VNI_COUNT);
+      if (!state.claims().containsKey(Claims.vni(vni))) {
+        return vni;
+      }
+    }
+  }
+
+  private static void addSubnets(ClusterState state, NetworkSpec spec, Network.Builder network)
+      throws Rejection {
+    Subnet ipv4 = null;
+    Subnet ipv6 = null;
+    for (var config : spec.getIpam().getConfigList()) {
+      if (config.equals(IpamConfig.getDefaultInstance())) {
+        continue;
+      }
+      var subnet = subnet(config);
+      if (subnet.cidr().isIpv4() && ipv4 == null) {
+        ipv4 = subnet;
+      } else if (!subnet.cidr().isIpv4() && ipv6 == null) {
+        ipv6 = subnet;
+      } else {
+        throw invalid(
+            "subnet %s is one too many: a network has one IPv4 and one IPv6 subnet",
+            config.getSubnet());
+      }
+      network.getSpecBuilder().getIpamBuilder().addConfig(subnet.config());
+    }
+    network.addSubnets((ipv4 != null ? ipv4 : subnet(fromPool(state))).config());
+    if (ipv6 == null && spec.getEnableIpv6()) {
+      // A unique local range (RFC 4193).
+      ipv6 =
+          subnet(
+              "fd53:4b4e:%x:%x::/64".formatted(network.getVni() >> 16, network.getVni() & 0xFFFF));
+    }
+    if (ipv6 != null) {
+      network.addSubnets(ipv6.config()).getSpecBuilder().setEnableIpv6(true);
+    }
+  }
+
+  private static Subnet subnet(String cidr) throws Rejection {
+    return subnet(IpamConfig.newBuilder().setSubnet(cidr).build());
+  }
+
+  private static Subnet subnet(IpamConfig config) throws Rejection {
+    try {
+      return new Subnet(config);
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("%s", String.valueOf(wrong.getMessage()));
+    }
+  }
+
+  /// Skips subnets that contain a node's address: tasks in them could not reach that node.
+  private static String fromPool(ClusterState state) throws Rejection {
+    var used = new ArrayList<Cidr>();
+    Stream.concat(
+            NetworkCatalog.all(state).stream().filter(NetworkCatalog::isPredefined),
+            state.objects(Kinds.NETWORK).values().stream())
+        .flatMap(network -> network.getSubnetsList().stream())
+        .forEach(subnet -> used.add(Cidr.parse(subnet.getSubnet())));
+    state.nodes().values().stream()
+        .flatMap(
+            node -> Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr()))
+        .flatMap(address -> NumericAddress.parse(address).stream())
+        .forEach(address -> used.add(new Cidr(address, Integer.SIZE)));
+    var pools = NetworkCatalog.pools(state);
+    var size = NetworkCatalog.subnetSize(state);
+    var free = Subnet.firstFree(pools, size, used);
+    if (free == null) {
+      throw exhausted(
+          "the address pools %s have no free /%d subnet: remove a network, or name a --subnet",
+          pools, size);
+    }
+    return free.toString();
+  }
+}

@@ -1,11 +1,9 @@
 package dev.skein.chaos.command;
 
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Optional;
 
 /// Starts the process that watches an exercise, and waits for its end.
 final class BackgroundProctor {
@@ -27,16 +25,11 @@ final class BackgroundProctor {
             .redirectErrorStream(true);
     builder.environment().put("SKEIN_DEV_ROOT", lab.root().toString());
     builder.environment().put("SKEIN_NO_BUILD", "1");
-    var process = builder.start();
+    builder.start();
     lab.await(
-        new Condition(
-            "the exercise is watched",
-            at ->
-                RunLock.holder(lab.directory()).isPresent()
-                    ? Optional.empty()
-                    : Optional.of(
-                        process.isAlive() ? "not yet" : "its process has ended; see " + log)),
-        START_WITHIN);
+        "the proctor runs (see " + log + ")",
+        START_WITHIN,
+        () -> RunLock.holder(lab.directory()).isPresent());
   }
 
   /// Waits until the process has undone its faults and ended.
@@ -45,13 +38,7 @@ final class BackgroundProctor {
   static boolean awaitEnd(Lab lab) throws IOException {
     try {
       lab.await(
-          new Condition(
-              "the exercise's process has ended",
-              at ->
-                  RunLock.holder(lab.directory()).isEmpty()
-                      ? Optional.empty()
-                      : Optional.of("it has not")),
-          END_WITHIN);
+          "the proctor has ended", END_WITHIN, () -> RunLock.holder(lab.directory()).isEmpty());
       return true;
     } catch (IOException e) {
       return false;

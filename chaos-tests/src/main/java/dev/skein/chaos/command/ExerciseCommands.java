@@ -21,6 +21,8 @@ import dev.skein.cli.command.Flag;
 import dev.skein.cli.command.UsageException;
 import dev.skein.cli.format.Listing;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -82,33 +84,33 @@ final class ExerciseCommands {
             });
   }
 
-  static String[] names() {
-    return Exercises.all().stream().map(Exercise::name).toArray(String[]::new);
-  }
-
-  private static Exercise find(String name) {
-    return Exercises.find(name)
-        .orElseThrow(
-            () ->
-                new UsageException(
-                    "unknown exercise \"%s\"; possible are %s"
-                        .formatted(name, String.join(", ", names()))));
+  private static Exercise find(String name) throws IOException {
+    if (Exercises.NAMES.contains(name)) {
+      return Exercises.all().get(Exercises.NAMES.indexOf(name));
+    }
+    if (!Files.isRegularFile(Path.of(name))) {
+      throw new UsageException(
+          "unknown exercise \"%s\"; give a file, or one of %s"
+              .formatted(name, String.join(", ", Exercises.NAMES)));
+    }
+    return Exercises.read(name, RunCommands.text(name));
   }
 
   /// The current exercise.
-  static Exercise of(Begun begun) {
-    return find(begun.exercise());
+  static Exercise of(Begun begun) throws FailureException {
+    return Exercises.read(begun.exercise(), begun.source());
   }
 
   private static Leaf start() {
     return Leaf.of(
-            "[OPTIONS] EXERCISE",
+            "[OPTIONS] EXERCISE|FILE",
             "Start an exercise in the local cluster. The trouble begins some seconds after you have"
                 + " written a prediction, or after a minute and a half without one.")
         .arguments(1, 1)
-        .words(names())
+        .words(Exercises.NAMES.toArray(String[]::new))
         .flags(SEED)
-        .examples("skein chaos exercise start leader-dies")
+        .examples(
+            "skein chaos exercise start leader-dies", "skein chaos exercise start ./mine.yaml")
         .does(
             (context, arguments) -> {
               var exercise = find(arguments.argument(0));
@@ -131,7 +133,7 @@ final class ExerciseCommands {
               requireWhole(lab);
               var victim = exercise.plot().prepare(new Scene(lab, seed, "", () -> 0));
               var now = context.now().toEpochMilli();
-              attempt.begin(new Begun(exercise.name(), seed, now, victim));
+              attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
               BackgroundProctor.start(lab, attempt.directory());
               show(context, exercise, victim);
               return ExitCode.SUCCESS;
@@ -152,7 +154,7 @@ final class ExerciseCommands {
     out.println();
     out.println(exercise.title());
     out.println();
-    out.println(exercise.goal().replace("%s", victim));
+    out.println(exercise.goal().replace("$VICTIM", victim));
     out.println();
     out.println("Customers use the service \"%s\" on port %d.".formatted(Scene.SHOP, Scene.PORT));
     out.println();

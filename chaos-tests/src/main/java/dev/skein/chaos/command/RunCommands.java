@@ -76,7 +76,7 @@ final class RunCommands {
     };
   }
 
-  private static String text(String file) throws IOException {
+  static String text(String file) throws IOException {
     var path = Path.of(file);
     if (Files.isDirectory(path)) {
       throw new FailureException(file + " is a directory; give the file of an experiment");
@@ -84,7 +84,7 @@ final class RunCommands {
     try {
       return Files.readString(path);
     } catch (CharacterCodingException e) {
-      throw new FailureException(file + " is no text in UTF-8, so it is no experiment");
+      throw new FailureException(file + " is no text in UTF-8");
     }
   }
 

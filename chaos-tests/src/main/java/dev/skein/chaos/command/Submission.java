@@ -141,7 +141,7 @@ final class Submission {
       return List.of("the trouble has not shown yet");
     }
     try {
-      return exercise.plot().unmet(new Scene(lab, begun.seed(), seen.victim(), () -> 0));
+      return exercise.goals().unmet(new Scene(lab, begun.seed(), seen.victim(), () -> 0));
     } catch (IOException e) {
       return List.of("the cluster does not answer: " + e.getMessage());
     }
@@ -167,7 +167,7 @@ final class Submission {
   }
 
   private static double measured(Exercise exercise, Seen seen) {
-    return switch (exercise.prediction().measured()) {
+    return switch (exercise.prediction()) {
       case WRITE_GAP_SECONDS -> seen.gapMillis() / 1000.0;
       case FAILED_CALLS -> seen.failedRequests();
       case REPLICAS -> Math.max(0, seen.replicas());
@@ -187,7 +187,7 @@ final class Submission {
                 .toList()));
     out.println();
     if (!seen.victim().isEmpty()) {
-      out.println("The node in question was %s.".formatted(seen.victim()));
+      out.println("The affected node was %s.".formatted(seen.victim()));
     }
     if (exercise.diagnosis().right() >= 0) {
       out.println(

@@ -36,7 +36,9 @@ public final class Attempt {
   /// A started exercise.
   ///
   /// @param victim the node that will be affected; empty if not known yet
-  public record Begun(String exercise, long seed, long startedMillis, String victim) {}
+  /// @param source the exercise in YAML
+  public record Begun(
+      String exercise, String source, long seed, long startedMillis, String victim) {}
 
   /// The proctor's observations so far.
   ///

@@ -1,7 +1,6 @@
 package dev.skein.chaos.exercise;
 
 import com.google.gson.JsonElement;
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.format.Json;
@@ -9,7 +8,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /// Checks that a cluster is fit for an exercise: all nodes ready and active, all managers
 /// reachable. Reports what is missing and how to fix it.
@@ -24,14 +22,13 @@ public final class ClusterHealth {
     var missing = new ArrayList<String>();
     try {
       lab.await(
-          new Condition(
-              "all nodes are ready",
-              at -> {
-                missing.clear();
-                missing.addAll(unready(lab));
-                return missing.isEmpty() ? Optional.empty() : Optional.of("not yet");
-              }),
-          within);
+          "all nodes are ready",
+          within,
+          () -> {
+            missing.clear();
+            missing.addAll(unready(lab));
+            return missing.isEmpty();
+          });
       return inactive(lab.list("/nodes").asList());
     } catch (IOException e) {
       return missing.isEmpty() ? List.of(String.valueOf(e.getMessage())) : List.copyOf(missing);

@@ -1,11 +1,9 @@
 package dev.skein.chaos.exercise;
 
 import dev.skein.chaos.exercise.Attempt.Seen;
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -21,13 +19,12 @@ public final class Customers {
     var number = new AtomicLong();
     try {
       lab.await(
-          new Condition(
-              "the cluster tells what it has kept",
-              at -> {
-                number.set(WriteProbe.kept(lab));
-                return Optional.empty();
-              }),
-          ANSWER_WITHIN);
+          "the cluster reports its orders",
+          ANSWER_WITHIN,
+          () -> {
+            number.set(WriteProbe.kept(lab));
+            return true;
+          });
       return OptionalLong.of(number.get());
     } catch (IOException e) {
       return OptionalLong.empty();
@@ -44,8 +41,7 @@ public final class Customers {
 
   /// Removes the exercise's services.
   public static void leave(Lab lab) throws IOException {
-    var scene = new Scene(lab, 0, "", () -> 0);
-    scene.remove(Scene.SHOP);
-    scene.remove(WriteProbe.OBJECT);
+    lab.remove(Scene.SHOP);
+    lab.remove(WriteProbe.OBJECT);
   }
 }

@@ -1,128 +1,93 @@
 package dev.skein.chaos.exercise;
 
+import com.google.gson.JsonElement;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Goals for a cluster, checked against its real state. Each adds what is missing.
-final class Goals {
+/// The goals of an exercise, checked against the cluster's real state.
+///
+/// @param managers least number of reachable managers, with a leader; 0 for no check, or [#ALL]
+/// @param replicas least number of the shop's replicas, which must all run
+public record Goals(int managers, int replicas, List<Goal> others) {
+  /// As many managers as the cluster began with.
+  static final int ALL = -1;
 
-  private final Scene scene;
-  private final List<String> missing = new ArrayList<>();
+  private static final long FREE_BYTES = 50L << 20;
 
-  private Goals(Scene scene) {
-    this.scene = scene;
-  }
+  /// A goal without a number. All but the first concern the affected node.
+  public enum Goal {
+    ORIGINAL_RELEASE("shop does not run the release that worked"),
+    DRAINED("the affected node is not drained, or still runs replicas"),
+    READY("the affected node is not ready"),
+    RUNS_REPLICAS("no replica of shop runs on the affected node"),
+    NOT_MANAGER("the affected node is still a manager"),
+    NOT_LEADER("the affected node still leads, or no manager does"),
+    FREE_DISK("a disk is still full");
 
-  static Goals of(Scene scene) {
-    return new Goals(scene);
-  }
+    private final String unmet;
 
-  List<String> missing() {
-    return List.copyOf(missing);
-  }
-
-  /// At least `count` managers are reachable, and one leads.
-  Goals managers(int count) throws IOException {
-    var reachable = 0;
-    for (var node : scene.lab().list("/nodes")) {
-      var ready = Json.text(node, "Status.State").equals("ready");
-      reachable +=
-          ready && Json.text(node, "ManagerStatus.Reachability").equals("reachable") ? 1 : 0;
+    Goal(String unmet) {
+      this.unmet = unmet;
     }
-    if (reachable < count) {
-      missing.add("%d managers are reachable, %d should be".formatted(reachable, count));
-    }
-    if (scene.lab().findLeader().isEmpty()) {
-      missing.add("no manager leads");
-    }
-    return this;
   }
 
-  /// The shop has at least this number of replicas, and all of them run.
-  Goals shop(int replicas) throws IOException {
-    var desired = 0L;
-    // Only the list has the desired number. Its number of running tasks includes those of dead
-    // nodes, so count the running tasks here.
-    for (var service : scene.lab().list("/services?status=true")) {
-      if (Json.text(service, "Spec.Name").equals(Scene.SHOP)) {
-        desired = Json.number(service, "ServiceStatus.DesiredTasks", 0);
+  /// A sentence for each goal that is not reached.
+  public List<String> unmet(Scene scene) throws IOException {
+    var lab = scene.lab();
+    var missing = new ArrayList<String>();
+    if (managers != 0) {
+      var ready = lab.list("/nodes").asList().stream().filter(Goals::isReady).toList();
+      missing.addAll(
+          ClusterHealth.unready(
+              ready, List.of(), managers == ALL ? lab.managers().size() : managers));
+      if (lab.findLeader().isEmpty()) {
+        missing.add("no manager leads");
       }
     }
+    var desired =
+        lab.status(Scene.SHOP).map(status -> Json.number(status, "DesiredTasks", 0)).orElse(0L);
+    // The service's own count of running tasks includes those of dead nodes.
     var running = scene.shopTasks("").size();
     if (desired < replicas) {
-      missing.add(
-          "%s wants %d replicas, there should be %d".formatted(Scene.SHOP, desired, replicas));
+      missing.add("shop wants %d replicas, there should be %d".formatted(desired, replicas));
     }
     if (running != desired) {
-      missing.add("%d of %d replicas of %s run".formatted(running, desired, Scene.SHOP));
+      missing.add("%d of %d replicas of shop run".formatted(running, desired));
     }
-    return this;
-  }
-
-  /// The shop runs the same command as before the trouble.
-  Goals command(List<String> words) throws IOException {
-    var spec = scene.lab().object("/services/" + Scene.SHOP).getAsJsonObject("Spec");
-    var now = new ArrayList<String>();
-    for (var word : Json.array(spec, "TaskTemplate.ContainerSpec.Command")) {
-      now.add(word.getAsString());
-    }
-    if (!now.equals(words)) {
-      missing.add("%s runs %s, not the release that worked".formatted(Scene.SHOP, now));
-    }
-    return this;
-  }
-
-  /// The affected node runs no task of the shop, and gets none.
-  Goals drained() throws IOException {
-    var node = scene.lab().object("/nodes/" + scene.victim());
-    var availability = Json.text(node, "Spec.Availability");
-    if (!availability.equals("drain")) {
-      missing.add(
-          "the node in question still gets tasks (availability %s)".formatted(availability));
-    }
-    var tasks = scene.shopTasks(scene.victim()).size();
-    if (tasks > 0) {
-      missing.add("%d replicas run on the node in question".formatted(tasks));
-    }
-    return this;
-  }
-
-  /// The affected node is ready.
-  Goals back() throws IOException {
-    var state = Json.text(scene.lab().object("/nodes/" + scene.victim()), "Status.State");
-    if (!state.equals("ready")) {
-      missing.add("%s is %s".formatted(scene.victim(), state));
-    }
-    return this;
-  }
-
-  /// The affected node runs a part of the shop.
-  Goals works() throws IOException {
-    if (scene.shopTasks(scene.victim()).isEmpty()) {
-      missing.add("no replica of %s runs on %s".formatted(Scene.SHOP, scene.victim()));
-    }
-    return this;
-  }
-
-  /// The affected node is no longer a manager.
-  Goals notManager() throws IOException {
-    for (var node : scene.lab().list("/nodes")) {
-      if (Json.text(node, "Description.Hostname").equals(scene.victim())
-          && Json.text(node, "Spec.Role").equals("manager")) {
-        missing.add("the node that hears nobody still is a manager");
+    for (var goal : others) {
+      if (!holds(goal, scene)) {
+        missing.add(goal.unmet);
       }
     }
-    return this;
+    return missing;
   }
 
-  /// A node other than the affected one leads.
-  Goals notLeader() {
-    var leader = scene.lab().findLeader();
-    if (leader.isEmpty() || leader.get().name().equals(scene.victim())) {
-      missing.add(leader.isEmpty() ? "no manager leads" : "the node in question still leads");
-    }
-    return this;
+  private static boolean holds(Goal goal, Scene scene) throws IOException {
+    var lab = scene.lab();
+    var victim = scene.victim();
+    return switch (goal) {
+      case ORIGINAL_RELEASE ->
+          Json.array(
+                  lab.object("/services/" + Scene.SHOP), "Spec.TaskTemplate.ContainerSpec.Command")
+              .equals(Json.strings(Scene.RELEASE));
+      case DRAINED ->
+          Json.text(lab.object("/nodes/" + victim), "Spec.Availability").equals("drain")
+              && scene.shopTasks(victim).isEmpty();
+      case READY -> isReady(lab.object("/nodes/" + victim));
+      case RUNS_REPLICAS -> !scene.shopTasks(victim).isEmpty();
+      case NOT_MANAGER ->
+          lab.list("/nodes").asList().stream()
+              .filter(node -> Json.text(node, "Description.Hostname").equals(victim))
+              .noneMatch(node -> Json.text(node, "Spec.Role").equals("manager"));
+      case NOT_LEADER -> lab.findLeader().filter(node -> !node.name().equals(victim)).isPresent();
+      case FREE_DISK -> Files.getFileStore(scene.node().data()).getUsableSpace() >= FREE_BYTES;
+    };
+  }
+
+  private static boolean isReady(JsonElement node) {
+    return Json.text(node, "Status.State").equals("ready");
   }
 }

@@ -176,7 +176,7 @@ public final class Proctor {
 
   private List<String> unmet() {
     try {
-      return exercise.plot().unmet(scene);
+      return exercise.goals().unmet(scene);
     } catch (IOException | RuntimeException e) {
       return List.of("the cluster does not answer: " + e.getMessage());
     }
@@ -184,7 +184,9 @@ public final class Proctor {
 
   private int replicas() {
     try {
-      return exercise.plot().replicas(scene).orElse(-1);
+      return exercise.prediction() == Exercise.Prediction.REPLICAS
+          ? scene.shopTasks(scene.victim()).size()
+          : -1;
     } catch (IOException e) {
       return seen.replicas();
     }

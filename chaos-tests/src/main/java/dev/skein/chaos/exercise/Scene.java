@@ -2,21 +2,23 @@ package dev.skein.chaos.exercise;
 
 import com.google.gson.JsonObject;
 import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
+import dev.skein.node.DirectoryTree;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +33,9 @@ public final class Scene {
 
   /// The service's published port.
   public static final int PORT = 8090;
+
+  /// The command of the working shop.
+  static final List<String> RELEASE = List.of("skein", "whoami");
 
   private static final Duration FAULT_MAX = Duration.ofMinutes(60);
   private static final Duration PATIENCE = Duration.ofSeconds(90);
@@ -65,7 +70,7 @@ public final class Scene {
     return lab.node(victim);
   }
 
-  void befalls(LabNode node) {
+  void affect(LabNode node) {
     victim = node.name();
   }
 
@@ -76,34 +81,30 @@ public final class Scene {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  int number(int from, int below) {
-    return random.nextInt(from, below);
-  }
-
   /// Creates the customers' service, and waits until it runs.
   void openShop(int replicas) throws IOException {
-    remove(SHOP);
-    lab.ask(client -> client.post("/services/create", Specs.shop(replicas)));
+    lab.remove(SHOP);
+    lab.create(shop(replicas, RELEASE, "pause"));
     lab.await(Condition.converged(SHOP), PATIENCE);
   }
 
-  /// Removes a service if it exists.
-  void remove(String service) throws IOException {
-    lab.ask(
-        client -> {
-          try {
-            client.delete("/services/" + service);
-          } catch (ApiException e) {
-            if (e.status() != 404) {
-              throw e;
-            }
-          }
-          return service;
-        });
+  private static JsonObject shop(int replicas, List<String> command, String failureAction) {
+    return ProcessService.of(SHOP, replicas, command)
+        .restartDelay(Duration.ofSeconds(1))
+        .publish(PORT)
+        .with(
+            "UpdateConfig",
+            """
+            {"Parallelism": 1, "Delay": 2000000000, "Order": "stop-first",
+             "FailureAction": "%s", "Monitor": 1000000000}
+            """
+                .formatted(failureAction))
+        .spec();
   }
 
-  /// Updates the customers' service.
-  void updateShop(JsonObject spec) throws IOException {
+  /// Rolls out a release of the shop that runs a shell's line. Failures don't stop the update.
+  void release(int replicas, String line) throws IOException {
+    var spec = shop(replicas, List.of("sh", "-c", line), "continue");
     lab.ask(
         client -> {
           var now = client.object("/services/" + SHOP);
@@ -113,32 +114,37 @@ public final class Scene {
   }
 
   /// Injects a fault that lasts until the exercise is over.
-  void inject(String fault, LabNode node, Map<String, String> options) throws IOException {
-    injections.add(injectOnce(fault, node, options));
+  void inject(Fault fault, LabNode node, Map<String, String> options) throws IOException {
+    injections.add(
+        fault.inject(new Site(lab, node, Catalogue.options(fault, options), FAULT_MAX, random)));
   }
 
-  /// Injects a fault that the caller ends.
-  Injection injectOnce(String fault, LabNode node, Map<String, String> options) throws IOException {
-    var kind = Catalogue.find(fault).orElseThrow();
-    var all = Catalogue.options(kind, options);
-    return kind.inject(new Site(lab, node, all, FAULT_MAX, random));
+  /// Ends the latest fault early.
+  void undoLast() throws IOException {
+    injections.removeLast().end();
   }
 
-  /// Waits until another write is acknowledged.
-  void awaitWrite() throws IOException {
-    var before = acknowledged.getAsLong();
-    lab.await(
-        new Condition(
-            "a write is acknowledged",
-            at -> acknowledged.getAsLong() > before ? Optional.empty() : Optional.of("none yet")),
-        PATIENCE);
+  /// Crashes all managers but the affected node, and wipes their disks for good.
+  void destroyOtherManagers() throws IOException {
+    var left = lab.managers().size();
+    for (var manager : lab.managers().stream().filter(each -> !each.equals(node())).toList()) {
+      inject(Catalogue.find("crash").orElseThrow(), manager, Map.of());
+      try (var entries = Files.newDirectoryStream(manager.data())) {
+        for (var entry : entries) {
+          DirectoryTree.delete(entry);
+        }
+      }
+      if (--left == lab.managers().size() / 2 + 1) {
+        // After a write by a bare majority, the survivor has every acknowledged write.
+        var before = acknowledged.getAsLong();
+        lab.await("a write is acknowledged", PATIENCE, () -> acknowledged.getAsLong() > before);
+      }
+    }
   }
 
-  /// Waits for a time, or until the exercise is over.
-  ///
-  /// @return whether the exercise is over
-  boolean sleep(Duration duration) throws InterruptedException {
-    return over.await(duration.toMillis(), TimeUnit.MILLISECONDS);
+  /// Waits for `least` and a random part of `jitter`, or until the exercise is over.
+  void sleep(Duration least, Duration jitter) throws InterruptedException {
+    over.await(least.toMillis() + random.nextLong(jitter.toMillis() + 1), TimeUnit.MILLISECONDS);
   }
 
   boolean isOver() {

@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -40,17 +41,8 @@ final class WriteProbe implements AutoCloseable {
 
   /// Creates the object, in place of any old one.
   void create() throws IOException {
-    lab.ask(
-        client -> {
-          try {
-            client.delete("/services/" + OBJECT);
-          } catch (ApiException e) {
-            if (e.status() != 404) {
-              throw e;
-            }
-          }
-          return client.post("/services/create", Specs.object(OBJECT, 0));
-        });
+    lab.remove(OBJECT);
+    lab.create(ProcessService.counter(OBJECT, 0));
   }
 
   void start() {
@@ -96,7 +88,8 @@ final class WriteProbe implements AutoCloseable {
       book.found(number(now));
       var version = Json.number(now, "Version.Index", 0);
       client.post(
-          "/services/%s/update?version=%d".formatted(OBJECT, version), Specs.object(OBJECT, value));
+          "/services/%s/update?version=%d".formatted(OBJECT, version),
+          ProcessService.counter(OBJECT, value));
       return true;
     }
   }

@@ -1,8 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import java.util.Arrays;
 import java.util.Locale;
-import java.util.Optional;
 
 /// The checks at the end of an experiment.
 public enum Check {
@@ -39,10 +37,5 @@ public enum Check {
   /// The name of the check's verdict.
   public String verdict() {
     return verdict;
-  }
-
-  /// Finds a check by its name in files.
-  public static Optional<Check> of(String word) {
-    return Arrays.stream(values()).filter(check -> check.word().equals(word)).findFirst();
   }
 }

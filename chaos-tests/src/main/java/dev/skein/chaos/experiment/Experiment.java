@@ -32,21 +32,7 @@ public record Experiment(
   /// @param ratePerSecond operations per second, of all clients together
   /// @param services number of real services with tasks, whose convergence is watched
   /// @param replicas of each service
-  public record Load(int clients, int keys, int ratePerSecond, int services, int replicas) {
-
-    /// The default load.
-    public static final Load DEFAULT = new Load(4, 20, 40, 2, 3);
-
-    /// A copy with one field changed, by its name in files.
-    Load with(String name, int value) {
-      return new Load(
-          name.equals("clients") ? value : clients,
-          name.equals("keys") ? value : keys,
-          name.equals("rate") ? value : ratePerSecond,
-          name.equals("services") ? value : services,
-          name.equals("replicas") ? value : replicas);
-    }
-  }
+  public record Load(int clients, int keys, int ratePerSecond, int services, int replicas) {}
 
   /// A property of a healthy cluster.
   ///
@@ -78,12 +64,7 @@ public record Experiment(
     /// Before the method and after it.
     EDGE,
     /// All the time; a violation ends the experiment as failed.
-    CONTINUOUS;
-
-    /// The name in experiment files.
-    public String word() {
-      return name().toLowerCase(Locale.ROOT);
-    }
+    CONTINUOUS
   }
 
   /// A fault to inject.

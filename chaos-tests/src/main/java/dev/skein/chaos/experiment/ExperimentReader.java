@@ -20,17 +20,9 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.api.lowlevel.Compose;
-import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
-import org.snakeyaml.engine.v2.nodes.Node;
 
 /// Reads experiments. Reports all problems of a file at once.
 public final class ExperimentReader {
-
-  /// Maximum size of a file, in characters.
-  public static final int CHARS_MAX = 64 * 1024;
 
   /// Maximum steps of a method.
   public static final int STEPS_MAX = 100;
@@ -48,6 +40,7 @@ public final class ExperimentReader {
   private static final Pattern CONVERGED = Pattern.compile("converged\\s*<\\s*(\\S+)");
 
   private final List<Problem> problems = new ArrayList<>();
+  private Duration convergeWithin = CONVERGE_DEFAULT;
 
   private ExperimentReader() {}
 
@@ -66,119 +59,69 @@ public final class ExperimentReader {
   }
 
   private Reading document(String text) {
-    if (text.length() > CHARS_MAX) {
-      return bad(1, "more than %d characters".formatted(CHARS_MAX));
-    }
-    try {
-      var settings = LoadSettings.builder().setMaxAliasesForCollections(0).build();
-      return new Compose(settings)
-          .composeString(text)
-          .map(this::root)
-          .orElseGet(() -> bad(1, "the file is empty"));
-    } catch (MarkedYamlEngineException e) {
-      var line = e.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
-      return bad(line, "this is not YAML: " + e.getProblem());
-    } catch (YamlEngineException e) {
-      return bad(1, "this is not YAML: " + e.getMessage());
-    }
-  }
-
-  private static Bad bad(int line, String message) {
-    return new Bad(List.of(new Problem(line, message)));
-  }
-
-  private Reading root(Node node) {
-    var root = new YamlField("experiment", node, problems);
-    var fields =
-        root.fields(
-            "apiVersion",
-            "title",
-            "seed",
-            "workload",
-            "steadyState",
-            "method",
-            "abort",
-            "guard",
-            "verify");
-    root.require(fields, "apiVersion", "title", "method");
-    read(fields, "apiVersion", field -> field.choice(Map.of(VERSION, VERSION)));
-    var verify = new Verification();
-    read(fields, "verify", field -> verification(field, verify));
-    var guard = read(fields, "guard", this::guard).orElse(Guard.DEFAULT);
+    var root = YamlField.parse("experiment", text, problems);
+    root.fields(
+        "apiVersion",
+        "title",
+        "seed",
+        "workload",
+        "steadyState",
+        "method",
+        "abort",
+        "guard",
+        "verify");
+    root.require("apiVersion", "title", "method");
+    root.get("apiVersion").choice(Map.of(VERSION, VERSION));
+    var checks = root.get("verify").list(LIST_MAX, this::check);
+    var guard = guard(root.get("guard"));
     var experiment =
         new Experiment(
-            read(fields, "title", field -> field.text(TITLE_CHARS_MAX)).orElse(""),
-            read(fields, "seed", field -> field.number(0, Long.MAX_VALUE)).orElse(1L),
-            read(fields, "workload", this::workload).orElse(Load.DEFAULT),
-            all(fields, "steadyState", LIST_MAX, this::hypothesis),
-            steps(fields, guard),
-            all(fields, "abort", LIST_MAX, this::abort),
+            root.get("title").text(TITLE_CHARS_MAX).orElse(""),
+            root.get("seed").number(0, Long.MAX_VALUE).orElse(1L),
+            workload(root.get("workload")),
+            root.get("steadyState").list(LIST_MAX, this::hypothesis),
+            steps(root.get("method"), guard),
+            root.get("abort").list(LIST_MAX, this::abort),
             guard,
-            List.copyOf(verify.checks),
-            verify.convergeWithin);
-    if (problems.isEmpty()) {
-      return new Good(experiment);
-    }
+            checks,
+            convergeWithin);
     problems.sort(Comparator.comparingInt(Problem::line));
-    return new Bad(List.copyOf(problems));
+    return problems.isEmpty() ? new Good(experiment) : new Bad(List.copyOf(problems));
   }
 
-  private List<Step> steps(Map<String, YamlField> fields, Guard guard) {
-    var steps = all(fields, "method", STEPS_MAX, field -> step(field, guard));
+  private List<Step> steps(YamlField method, Guard guard) {
+    var steps = method.list(STEPS_MAX, field -> step(field, guard));
     if (steps.isEmpty() && problems.isEmpty()) {
-      Optional.ofNullable(fields.get("method"))
-          .ifPresent(field -> field.wrong("method: there must be a step at least"));
+      method.wrong("method: there must be a step at least");
     }
     return steps.stream().sorted(Comparator.comparing(Step::at)).toList();
   }
 
-  private static <T> Optional<T> read(
-      Map<String, YamlField> fields, String name, Function<YamlField, Optional<T>> reader) {
-    return Optional.ofNullable(fields.get(name)).flatMap(reader);
-  }
-
-  private static <T> List<T> all(
-      Map<String, YamlField> fields,
-      String name,
-      int max,
-      Function<YamlField, Optional<T>> reader) {
-    var field = fields.get(name);
-    return field == null
-        ? List.of()
-        : field.elements(max).stream().flatMap(element -> reader.apply(element).stream()).toList();
-  }
-
-  private Optional<Load> workload(YamlField field) {
-    var fields = field.fields("clients", "keys", "rate", "services", "replicas");
-    var load = Load.DEFAULT;
+  private Load workload(YamlField field) {
+    field.fields("clients", "keys", "rate", "services", "replicas");
+    var load =
+        new Load(
+            field.get("clients").number(1, 32).orElse(4L).intValue(),
+            field.get("keys").number(1, 500).orElse(20L).intValue(),
+            field.get("rate").rate(1_000).orElse(40L).intValue(),
+            field.get("services").number(0, 20).orElse(2L).intValue(),
+            field.get("replicas").number(1, 20).orElse(3L).intValue());
     // The linearizability search can handle eight clients per key.
-    var limits = new LinkedHashMap<String, Long>();
-    limits.put("clients", 32L);
-    limits.put("keys", 500L);
-    limits.put("services", 20L);
-    limits.put("replicas", 20L);
-    for (var limit : limits.entrySet()) {
-      var min = limit.getKey().equals("services") ? 0 : 1;
-      var value = read(fields, limit.getKey(), each -> each.number(min, limit.getValue()));
-      load = value.isPresent() ? load.with(limit.getKey(), value.get().intValue()) : load;
-    }
-    var rate = read(fields, "rate", each -> each.rate(1_000));
-    load = rate.isPresent() ? load.with("rate", rate.get().intValue()) : load;
     if (load.keys() * 8 < load.clients()) {
       field.wrong(
           "workload: %d keys are too few for %d clients: a key for each 8"
               .formatted(load.keys(), load.clients()));
     }
-    return Optional.of(load);
+    return load;
   }
 
   private Optional<Hypothesis> hypothesis(YamlField field) {
     var fields = field.fields("probe", "mode", "p99", "port");
-    field.require(fields, "probe");
-    var probe = read(fields, "probe", each -> each.choice(words(Probe.values(), Probe::word)));
-    var mode = read(fields, "mode", each -> each.choice(words(Mode.values(), Mode::word)));
-    var p99 = read(fields, "p99", each -> each.duration(TIME_MAX));
-    var port = read(fields, "port", each -> each.number(1, 65_535));
+    field.require("probe");
+    var probe = field.get("probe").choice(Probe.values());
+    var mode = field.get("mode").choice(Mode.values());
+    var p99 = field.get("p99").duration(TIME_MAX);
+    var port = field.get("port").number(1, 65_535);
     if (probe.isEmpty()) {
       return Optional.empty();
     }
@@ -209,12 +152,12 @@ public final class ExperimentReader {
 
   private Optional<Step> step(YamlField field, Guard guard) {
     var fields = field.fields("at", "fault", "target", "for", "options");
-    field.require(fields, "at", "fault", "target");
-    var faults = words(Catalogue.all().toArray(Fault[]::new), Fault::name);
-    var at = read(fields, "at", each -> each.duration(TIME_MAX));
-    var fault = read(fields, "fault", each -> each.choice(faults));
-    var target = read(fields, "target", this::target);
-    var given = read(fields, "for", each -> each.duration(TIME_MAX));
+    field.require("at", "fault", "target");
+
+    var at = field.get("at").duration(TIME_MAX);
+    var fault = fault(field.get("fault"));
+    var target = target(field.get("target"));
+    var given = field.get("for").duration(TIME_MAX);
     var options = fault.flatMap(kind -> options(field, kind, fields.get("options")));
     if (fault.isPresent() && given.isPresent()) {
       if (!fault.get().lasting()) {
@@ -233,20 +176,21 @@ public final class ExperimentReader {
   }
 
   private Optional<Target> target(YamlField field) {
-    return field
-        .text(63)
-        .flatMap(
-            word -> {
-              var target = Target.of(word);
-              if (target.isEmpty()) {
-                field.wrong(
-                    "target: \"%s\" is none; possible are %s".formatted(word, Target.POSSIBLE));
-              }
-              return target;
-            });
+    var word = field.text(63);
+    var target = word.flatMap(Target::of);
+    if (word.isPresent() && target.isEmpty()) {
+      field.wrong("target: \"%s\" is none; possible are %s".formatted(word.get(), Target.POSSIBLE));
+    }
+    return target;
   }
 
-  private static Optional<Map<String, String>> options(
+  /// Reads a fault's name.
+  public static Optional<Fault> fault(YamlField field) {
+    return field.choice(words(Catalogue.all().toArray(Fault[]::new), Fault::name));
+  }
+
+  /// Reads the options of a step's fault, and adds the defaults.
+  public static Optional<Map<String, String>> options(
       YamlField step, Fault fault, @Nullable YamlField options) {
     var given = new LinkedHashMap<String, String>();
     if (options != null) {
@@ -279,40 +223,27 @@ public final class ExperimentReader {
     return field.duration(matcher.group(2), TIME_MAX).map(limit -> new Abort(measure, limit));
   }
 
-  private Optional<Guard> guard(YamlField field) {
-    var fields = field.fields("require_label", "max_managers", "deadman");
-    var managers =
-        read(fields, "max_managers", each -> each.choice(Map.of("minority", false, "any", true)));
-    return Optional.of(
-        new Guard(
-            read(fields, "require_label", each -> each.text(60)).orElse("chaos.allowed"),
-            managers.orElse(false),
-            read(fields, "deadman", each -> each.duration(TIME_MAX))
-                .orElse(Guard.DEFAULT.deadman())));
+  private Guard guard(YamlField field) {
+    field.fields("require_label", "max_managers", "deadman");
+    return new Guard(
+        field.get("require_label").text(60).orElse(Guard.DEFAULT.requireLabel()),
+        field.get("max_managers").choice(Map.of("minority", false, "any", true)).orElse(false),
+        field.get("deadman").duration(TIME_MAX).orElse(Guard.DEFAULT.deadman()));
   }
 
-  /// The parsed list of checks.
-  private static final class Verification {
-    private final List<Check> checks = new ArrayList<>();
-    private Duration convergeWithin = CONVERGE_DEFAULT;
-  }
-
-  private Optional<Verification> verification(YamlField field, Verification into) {
-    for (var element : field.elements(LIST_MAX)) {
-      var given = element.text(60).orElse("");
-      var bounded = CONVERGED.matcher(given);
-      var check = bounded.matches() ? Optional.of(Check.CONVERGED) : Check.of(given);
-      if (bounded.matches()) {
-        into.convergeWithin = element.duration(bounded.group(1), TIME_MAX).orElse(CONVERGE_DEFAULT);
-      }
-      check.ifPresentOrElse(
-          into.checks::add,
-          () ->
-              element.wrong(
-                  "verify: unknown \"%s\"; possible are %s, and converged<30s"
-                      .formatted(
-                          given, String.join(", ", words(Check.values(), Check::word).keySet()))));
+  private Optional<Check> check(YamlField field) {
+    var given = field.text(60).orElse("");
+    var bounded = CONVERGED.matcher(given);
+    if (bounded.matches()) {
+      convergeWithin = field.duration(bounded.group(1), TIME_MAX).orElse(CONVERGE_DEFAULT);
+      return Optional.of(Check.CONVERGED);
     }
-    return Optional.of(into);
+    var checks = words(Check.values(), Check::word);
+    if (!checks.containsKey(given)) {
+      field.wrong(
+          "verify: unknown \"%s\"; possible are %s, and converged<30s"
+              .formatted(given, String.join(", ", checks.keySet())));
+    }
+    return Optional.ofNullable(checks.get(given));
   }
 }

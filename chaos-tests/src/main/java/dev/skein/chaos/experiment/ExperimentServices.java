@@ -2,11 +2,9 @@ package dev.skein.chaos.experiment;
 
 import com.google.gson.JsonElement;
 import dev.skein.chaos.lab.Cluster;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -18,30 +16,15 @@ public final class ExperimentServices {
   /// The services whose names start with a prefix, as the API shows them.
   public static List<JsonElement> find(Cluster cluster, String prefix) throws IOException {
     var query = Query.of("/services").filters(Map.of("label", List.of(Cluster.LABEL))).toString();
-    var found = new ArrayList<JsonElement>();
-    for (var service : cluster.list(query)) {
-      if (Json.text(service, "Spec.Name").startsWith(prefix)) {
-        found.add(service);
-      }
-    }
-    return found;
+    return cluster.list(query).asList().stream()
+        .filter(service -> Json.text(service, "Spec.Name").startsWith(prefix))
+        .toList();
   }
 
   /// Removes services; ignores those that are already gone.
   public static void remove(Cluster cluster, List<JsonElement> services) throws IOException {
     for (var service : services) {
-      var target = Query.of("/services", Json.text(service, "ID")).toString();
-      cluster.ask(
-          client -> {
-            try {
-              client.delete(target);
-            } catch (ApiException e) {
-              if (e.status() != 404) {
-                throw e;
-              }
-            }
-            return target;
-          });
+      cluster.remove(Json.text(service, "ID"));
     }
   }
 }

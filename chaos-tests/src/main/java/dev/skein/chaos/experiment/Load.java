@@ -1,12 +1,11 @@
 package dev.skein.chaos.experiment;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
+import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -35,8 +34,11 @@ final class Load implements AutoCloseable {
     removeAll(cluster);
     var plan = experiment.workload();
     for (var i = 1; i <= plan.services(); i++) {
-      var spec = spec(services(cluster) + i, plan.replicas());
-      cluster.ask(client -> client.post("/services/create", spec));
+      cluster.create(
+          ProcessService.sleeping(services(cluster) + i, plan.replicas())
+              .label(Cluster.LABEL, "service")
+              .restartDelay(Duration.ofMillis(500))
+              .spec());
     }
     var settings =
         new WorkloadSettings(
@@ -53,21 +55,6 @@ final class Load implements AutoCloseable {
   /// The name prefix of the services with tasks.
   static String services(Cluster cluster) {
     return cluster.prefix() + "service-";
-  }
-
-  private static JsonObject spec(String name, int replicas) {
-    return JsonParser.parseString(
-            """
-            {"Name": "%s",
-             "Labels": {"%s": "service"},
-             "TaskTemplate": {
-               "Runtime": "process",
-               "RestartPolicy": {"Condition": "any", "Delay": 500000000},
-               "ContainerSpec": {"Image": "skein/process", "Command": ["sleep", "100000"]}},
-             "Mode": {"Replicated": {"Replicas": %d}}}
-            """
-                .formatted(name, Cluster.LABEL, replicas))
-        .getAsJsonObject();
   }
 
   /// Removes all services of experiments that have this cluster's prefix.

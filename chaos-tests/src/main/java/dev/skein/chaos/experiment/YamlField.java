@@ -4,45 +4,81 @@ import dev.skein.cli.value.GoDuration;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
 import org.snakeyaml.engine.v2.nodes.Node;
 import org.snakeyaml.engine.v2.nodes.ScalarNode;
 import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 /// A value in a YAML document, which knows its line and converts itself. Problems are collected in
-/// a list, so that a reader finds all of them at once.
-final class YamlField {
+/// a list, so that a reader finds all of them at once. An absent value converts to empty.
+public final class YamlField {
+
+  /// Maximum size of a document, in characters.
+  public static final int CHARS_MAX = 64 * 1024;
 
   private final String name;
-  private final Node node;
+  private final @Nullable Node node;
+  private final Map<String, YamlField> fields = new LinkedHashMap<>();
   private final List<Problem> problems;
 
-  YamlField(String name, Node node, List<Problem> problems) {
+  private YamlField(String name, @Nullable Node node, List<Problem> problems) {
     this.name = name;
     this.node = node;
     this.problems = problems;
   }
 
-  /// Reports a problem with this value.
-  void wrong(String message) {
-    problems.add(new Problem(line(), message));
+  /// The root of a document; absent, with a problem, unless the text is YAML.
+  public static YamlField parse(String name, String text, List<Problem> problems) {
+    Node root = null;
+    try {
+      var settings = LoadSettings.builder().setMaxAliasesForCollections(0).build();
+      if (text.length() > CHARS_MAX) {
+        problems.add(new Problem(1, "more than %d characters".formatted(CHARS_MAX)));
+      } else {
+        root = new Compose(settings).composeString(text).orElse(null);
+        if (root == null) {
+          problems.add(new Problem(1, "the file is empty"));
+        }
+      }
+    } catch (MarkedYamlEngineException e) {
+      var line = e.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
+      problems.add(new Problem(line, "this is not YAML: " + e.getProblem()));
+    } catch (YamlEngineException e) {
+      problems.add(new Problem(1, "this is not YAML: " + e.getMessage()));
+    }
+    return new YamlField(name, root, problems);
   }
 
-  int line() {
-    return node.getStartMark().map(mark -> mark.getLine() + 1).orElse(1);
+  /// A field of this mapping. Call [#fields] first.
+  public YamlField get(String field) {
+    return fields.getOrDefault(field, new YamlField(field, null, problems));
+  }
+
+  /// Reports a problem with this value, unless it is absent.
+  public void wrong(String message) {
+    if (node != null) {
+      problems.add(
+          new Problem(node.getStartMark().map(mark -> mark.getLine() + 1).orElse(1), message));
+    }
   }
 
   /// The fields of a mapping.
   ///
   /// @param known names of the allowed fields; none to allow any
-  Map<String, YamlField> fields(String... known) {
-    var fields = new LinkedHashMap<String, YamlField>();
+  public Map<String, YamlField> fields(String... known) {
+
     if (!(node instanceof MappingNode mapping)) {
       wrong("%s: must be a mapping of %s".formatted(name, String.join(", ", known)));
       return fields;
@@ -67,7 +103,7 @@ final class YamlField {
   /// The elements of a list.
   ///
   /// @param max maximum number of elements
-  List<YamlField> elements(int max) {
+  public List<YamlField> elements(int max) {
     var elements = new ArrayList<YamlField>();
     if (!(node instanceof SequenceNode sequence)) {
       wrong("%s: must be a list".formatted(name));
@@ -85,7 +121,7 @@ final class YamlField {
   }
 
   /// A text with 1 to `charsMax` characters.
-  Optional<String> text(int charsMax) {
+  public Optional<String> text(int charsMax) {
     if (!(node instanceof ScalarNode scalar)) {
       wrong("%s: must be a single value".formatted(name));
       return Optional.empty();
@@ -99,7 +135,7 @@ final class YamlField {
   }
 
   /// A whole number.
-  Optional<Long> number(long min, long max) {
+  public Optional<Long> number(long min, long max) {
     return text(20).flatMap(value -> number(value, min, max));
   }
 
@@ -127,7 +163,7 @@ final class YamlField {
   }
 
   /// A duration in Go's format.
-  Optional<Duration> duration(Duration max) {
+  public Optional<Duration> duration(Duration max) {
     return text(20).flatMap(value -> duration(value, max));
   }
 
@@ -145,7 +181,7 @@ final class YamlField {
   }
 
   /// The value for one of the given words.
-  <T> Optional<T> choice(Map<String, T> words) {
+  public <T> Optional<T> choice(Map<String, T> words) {
     var given = text(60);
     if (given.isPresent() && !words.containsKey(given.get())) {
       wrong(
@@ -155,14 +191,33 @@ final class YamlField {
     return given.flatMap(word -> Optional.ofNullable(words.get(word)));
   }
 
+  /// A constant, by its name in lower case.
+  public <T extends Enum<T>> Optional<T> choice(T[] constants) {
+    var words = new LinkedHashMap<String, T>();
+    Arrays.stream(constants).forEach(each -> words.put(each.name().toLowerCase(Locale.ROOT), each));
+    return choice(words);
+  }
+
   /// Reports missing fields.
-  void require(Map<String, YamlField> fields, String... names) {
-    var missing = new HashSet<>(Arrays.asList(names));
-    missing.removeAll(fields.keySet());
+  public void require(String... names) {
     for (var required : names) {
-      if (missing.contains(required)) {
+      if (!fields.containsKey(required)) {
         wrong("%s: \"%s\" is missing".formatted(name, required));
       }
     }
+  }
+
+  /// The valid elements of a list of at most `max`.
+  public <T> List<T> list(int max, Function<YamlField, Optional<T>> reader) {
+    return elements(max).stream().flatMap(element -> reader.apply(element).stream()).toList();
+  }
+
+  /// Whether this is a mapping with the field.
+  public boolean has(String field) {
+    return node instanceof MappingNode mapping
+        && mapping.getValue().stream()
+            .anyMatch(
+                each ->
+                    each.getKeyNode() instanceof ScalarNode key && key.getValue().equals(field));
   }
 }

@@ -1,10 +1,13 @@
 package dev.skein.chaos.lab;
 
 import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.RealTime;
 import dev.skein.chaos.workload.Manager;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -105,17 +108,34 @@ public interface Cluster {
     return ask(client -> client.object(target));
   }
 
+  /// Creates a service.
+  default void create(JsonElement spec) throws IOException {
+    ask(client -> client.post("/services/create", spec));
+  }
+
+  /// Removes a service, if it exists.
+  default void remove(String service) throws IOException {
+    ask(client -> client.deleteIfPresent("/services/" + service));
+  }
+
+  /// A service's `ServiceStatus`; empty if there is no such service.
+  default Optional<JsonObject> status(String service) throws IOException {
+    return list("/services?status=true").asList().stream()
+        .filter(each -> Json.text(each, "Spec.Name").equals(service))
+        .map(each -> Json.object(each, "ServiceStatus"))
+        .findFirst();
+  }
+
   /// Waits until a manager leads, and returns it.
   default Member leader(Duration within) throws IOException {
     var found = new AtomicReference<@Nullable Member>();
     await(
-        new Condition(
-            "a leader answers",
-            cluster -> {
-              cluster.findLeader().ifPresent(found::set);
-              return found.get() == null ? Optional.of("no manager leads") : Optional.empty();
-            }),
-        within);
+        "a leader answers",
+        within,
+        () -> {
+          findLeader().ifPresent(found::set);
+          return found.get() != null;
+        });
     return Objects.requireNonNull(found.get());
   }
 
@@ -149,5 +169,11 @@ public interface Cluster {
       }
       LockSupport.parkNanos(Condition.LOOK_AGAIN_NANOS);
     }
+  }
+
+  /// Waits until `check` holds; `name` describes it in the error.
+  default void await(String name, Duration within, DevCluster.Check check) throws IOException {
+    await(
+        new Condition(name, _ -> check.done() ? Optional.empty() : Optional.of("not yet")), within);
   }
 }

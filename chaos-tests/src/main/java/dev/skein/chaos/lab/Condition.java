@@ -1,7 +1,6 @@
 package dev.skein.chaos.lab;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -39,8 +38,8 @@ public record Condition(String name, Check check) {
     var ready = 0;
     var reachable = 0;
     for (var node : cluster.list("/nodes")) {
-      ready += text(node, "Status", "State").equals("ready") ? 1 : 0;
-      reachable += text(node, "ManagerStatus", "Reachability").equals("reachable") ? 1 : 0;
+      ready += Json.text(node, "Status.State").equals("ready") ? 1 : 0;
+      reachable += Json.text(node, "ManagerStatus.Reachability").equals("reachable") ? 1 : 0;
     }
     var managers = cluster.managers().size();
     return ready >= cluster.nodes().size() && reachable >= managers
@@ -53,25 +52,15 @@ public record Condition(String name, Check check) {
     return new Condition(
         service + " is converged",
         cluster -> {
-          for (var element : cluster.list("/services?status=true")) {
-            var listed = element.getAsJsonObject();
-            if (listed.getAsJsonObject("Spec").get("Name").getAsString().equals(service)) {
-              var status = listed.getAsJsonObject("ServiceStatus");
-              var running = status.get("RunningTasks").getAsInt();
-              var desired = status.get("DesiredTasks").getAsInt();
-              return running == desired
-                  ? Optional.empty()
-                  : Optional.of("%d of %d tasks run".formatted(running, desired));
-            }
-          }
-          return Optional.of("there is no such service");
+          var status =
+              cluster
+                  .status(service)
+                  .orElseThrow(() -> new IOException("there is no such service"));
+          var running = Json.number(status, "RunningTasks", 0);
+          var desired = Json.number(status, "DesiredTasks", 0);
+          return running == desired
+              ? Optional.empty()
+              : Optional.of("%d of %d tasks run".formatted(running, desired));
         });
-  }
-
-  private static String text(JsonElement element, String object, String field) {
-    var inner = element.getAsJsonObject().get(object);
-    return inner instanceof JsonObject fields && fields.has(field)
-        ? fields.get(field).getAsString()
-        : "";
   }
 }

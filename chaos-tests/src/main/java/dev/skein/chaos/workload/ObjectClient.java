@@ -1,11 +1,11 @@
 package dev.skein.chaos.workload;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.history.Content;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.Closeable;
 import java.io.IOException;
@@ -71,27 +71,11 @@ final class ObjectClient implements Closeable {
   }
 
   private static JsonObject spec(String key, Content content) {
-    var spec = new JsonObject();
-    spec.addProperty("Name", key);
-    var labels = Json.make(spec, "Labels");
-    labels.addProperty(LABEL, "object");
-    labels.addProperty(STAMP, Long.toString(content.stamp()));
-    Json.make(spec, "Mode.Replicated").addProperty("Replicas", content.replicas());
-    var task = Json.make(spec, "TaskTemplate");
-    task.addProperty("Runtime", "process");
-    var container = Json.make(task, "ContainerSpec");
-    container.addProperty("Image", "skein/process");
-    container.add("Command", strings("sleep", "60"));
-    Json.make(task, "Placement").add("Constraints", strings("node.labels.workload == nowhere"));
-    return spec;
-  }
-
-  private static JsonElement strings(String... values) {
-    var array = new JsonArray();
-    for (var value : values) {
-      array.add(value);
-    }
-    return array;
+    return ProcessService.sleeping(key, content.replicas())
+        .label(LABEL, "object")
+        .label(STAMP, Long.toString(content.stamp()))
+        .on("node.labels.workload == nowhere")
+        .spec();
   }
 
   @Override

@@ -1,9 +1,6 @@
 package dev.skein.chaos.cluster;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
-import dev.skein.cli.client.ApiException;
-import dev.skein.cli.client.UnreachableException;
+import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -39,25 +36,13 @@ public final class Writers implements AutoCloseable {
     for (var i = 0; i < count; i++) {
       var name = "w-" + i;
       try (var client = managers.getFirst().client()) {
-        client.post("/services/create", spec(name, 0));
+        client.post("/services/create", ProcessService.counter(name, 0));
       }
       writers.acknowledged.put(name, 0L);
       var first = i;
       writers.threads.add(Thread.ofPlatform().name(name).start(() -> writers.write(name, first)));
     }
     return writers;
-  }
-
-  private static JsonObject spec(String name, long n) {
-    return JsonParser.parseString(
-            """
-            {"Name": "%s", "Labels": {"n": "%d"},
-             "TaskTemplate": {"Runtime": "process",
-               "ContainerSpec": {"Image": "skein/process", "Command": ["sleep", "1"]}},
-             "Mode": {"Replicated": {"Replicas": 0}}}
-            """
-                .formatted(name, n))
-        .getAsJsonObject();
   }
 
   private void write(String name, int first) {
@@ -69,8 +54,6 @@ public final class Writers implements AutoCloseable {
         while (!stopped) {
           n = update(client, name, n);
         }
-      } catch (UnreachableException | ApiException e) {
-        at++;
       } catch (IOException e) {
         at++;
       }
@@ -82,7 +65,8 @@ public final class Writers implements AutoCloseable {
     var service = client.object("/services/" + name);
     var version = service.getAsJsonObject("Version").get("Index").getAsLong();
     var next = n + 1;
-    client.post("/services/" + name + "/update?version=" + version, spec(name, next));
+    client.post(
+        "/services/" + name + "/update?version=" + version, ProcessService.counter(name, next));
     acknowledged.put(name, next);
     total.incrementAndGet();
     var now = System.nanoTime();

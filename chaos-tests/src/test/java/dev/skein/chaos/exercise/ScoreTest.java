@@ -1,6 +1,7 @@
 package dev.skein.chaos.exercise;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.chaos.exercise.Score.Evidence;
 import java.time.Duration;
@@ -64,7 +65,7 @@ class ScoreTest {
   }
 
   @Test
-  void aDiagnosisIsALetterItsWordsOrTheNode() {
+  void aDiagnosisIsALetterItsWordsOrTheNode() throws Exception {
     for (var exercise : Exercises.all()) {
       var diagnosis = exercise.diagnosis();
       if (diagnosis.right() < 0) {
@@ -80,7 +81,7 @@ class ScoreTest {
   }
 
   @Test
-  void thereAreEightExercisesAndEachSaysAll() {
+  void thereAreEightExercisesAndEachSaysAll() throws Exception {
     assertThat(Exercises.all()).hasSizeGreaterThanOrEqualTo(8);
     assertThat(Exercises.all()).extracting(Exercise::name).doesNotHaveDuplicates();
     assertThat(Exercises.all())
@@ -91,5 +92,25 @@ class ScoreTest {
               assertThat(exercise.explanation()).isNotBlank();
               assertThat(exercise.par()).isPositive();
             });
+  }
+
+  @Test
+  void everyMistakeInATeachersFileIsReportedWithItsLine() {
+    var yaml =
+        """
+        par: 0s
+        trouble: [{fault: crush}, {wait: 1s, for: 2s}]
+        repeat: true
+        diagnose: {question: Why, choices: [a, b], answer: 3}
+        """;
+    assertThatThrownBy(() -> Exercises.read("f", yaml))
+        .hasMessageContainingAll(
+            "\"goal\" is missing",
+            "f:1: a duration must",
+            "unknown \"crush\"",
+            "f:2: this needs an affected node",
+            "unknown field \"for\"",
+            "f:3: repeat",
+            "from 1 to 2");
   }
 }

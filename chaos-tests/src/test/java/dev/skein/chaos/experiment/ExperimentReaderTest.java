@@ -94,7 +94,7 @@ class ExperimentReaderTest {
   @Test
   void theSmallestFileHasGoodDefaults() {
     var experiment = good(SMALLEST);
-    assertThat(experiment.workload()).isEqualTo(Load.DEFAULT);
+    assertThat(experiment.workload()).isEqualTo(new Load(4, 20, 40, 2, 3));
     assertThat(experiment.guard().anyManagers()).isFalse();
     assertThat(experiment.method().getFirst().lasts()).isEqualTo(Duration.ofSeconds(10));
   }
@@ -137,7 +137,7 @@ class ExperimentReaderTest {
 
   @Test
   void aFileThatIsTooLongOrHasTooManyStepsIsRefused() {
-    assertProblem(SMALLEST + "#".repeat(ExperimentReader.CHARS_MAX), 1, "characters");
+    assertProblem(SMALLEST + "#".repeat(YamlField.CHARS_MAX), 1, "characters");
     var step = "  - {at: 1s, fault: lead, target: follower}\n";
     var head = "apiVersion: chaos/v1\ntitle: Many\nmethod:\n";
     assertThat(good(head + step.repeat(ExperimentReader.STEPS_MAX)).method()).hasSize(100);

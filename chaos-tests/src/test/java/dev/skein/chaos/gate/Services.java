@@ -3,6 +3,7 @@ package dev.skein.chaos.gate;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
+import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -31,27 +32,24 @@ final class Services {
 
   /// Creates the services, and waits until all run.
   static void create(Lab lab, Duration within) throws IOException {
-    createSteady(lab);
+    var grace = Duration.ofSeconds(1);
+    lab.create(
+        ProcessService.sleeping(STEADY, REPLICAS)
+            .stopGrace(grace)
+            .restartDelay(Duration.ZERO)
+            .spec());
     createPublished(lab);
-    createCrowded(lab);
+    // These replicas accept more clients than the daemon lets through.
+    lab.create(
+        ProcessService.of(CROWDED, lab.workers().size(), List.of("skein", "whoami"))
+            .on("node.role==worker")
+            .stopGrace(grace)
+            .restartDelay(Duration.ZERO)
+            .publish(CROWDED_PORT)
+            .spec());
     for (var service : List.of(STEADY, PUBLISHED, CROWDED)) {
       lab.await(Condition.converged(service), within);
     }
-  }
-
-  private static void createSteady(Lab lab) throws IOException {
-    var spec =
-        JsonParser.parseString(
-            """
-            {"Name": "%s",
-             "TaskTemplate": {
-               "Runtime": "process",
-               "ContainerSpec": {"Command": ["sleep", "100000"], "StopGracePeriod": 1000000000},
-               "RestartPolicy": {"Delay": 0}},
-             "Mode": {"Replicated": {"Replicas": %d}}}
-            """
-                .formatted(STEADY, REPLICAS));
-    lab.ask(client -> client.post("/services/create", spec));
   }
 
   /// One replica on each worker and none on managers: faults of managers take none away, and faults
@@ -79,25 +77,6 @@ final class Services {
                {"Protocol": "tcp", "TargetPort": 81, "PublishedPort": %d, "PublishMode": "host"}]}}
             """
                 .formatted(PUBLISHED, lab.workers().size(), PORT, NODE_PORT));
-    lab.ask(client -> client.post("/services/create", spec));
-  }
-
-  /// Replicas that accept more clients than the daemon lets through.
-  private static void createCrowded(Lab lab) throws IOException {
-    var spec =
-        JsonParser.parseString(
-            """
-            {"Name": "%s",
-             "TaskTemplate": {
-               "Runtime": "process",
-               "ContainerSpec": {"Command": ["skein", "whoami"], "StopGracePeriod": 1000000000},
-               "Placement": {"Constraints": ["node.role==worker"]},
-               "RestartPolicy": {"Delay": 0}},
-             "Mode": {"Replicated": {"Replicas": %d}},
-             "EndpointSpec": {"Ports": [
-               {"Protocol": "tcp", "TargetPort": 80, "PublishedPort": %d}]}}
-            """
-                .formatted(CROWDED, lab.workers().size(), CROWDED_PORT));
     lab.ask(client -> client.post("/services/create", spec));
   }
 }

@@ -128,18 +128,7 @@ abstract class LabStory {
   }
 
   static void remove(String service) throws IOException {
-    lab.ask(
-        client -> {
-          try {
-            client.delete("/services/" + service);
-          } catch (ApiException e) {
-            // Another manager may have removed it, without an answer.
-            if (e.status() != 404) {
-              throw e;
-            }
-          }
-          return true;
-        });
+    lab.remove(service);
   }
 
   static void awaitSameState(LabNode manager) throws Exception {

@@ -1,6 +1,7 @@
 package dev.skein.cli.client;
 
 import java.io.IOException;
+import java.util.Optional;
 
 /// The daemon answered with an error.
 public final class ApiException extends IOException {
@@ -23,5 +24,17 @@ public final class ApiException extends IOException {
   /// Whether the object has changed since the version that the request names.
   public boolean isOutOfSequence() {
     return String.valueOf(getMessage()).contains("update out of sequence");
+  }
+
+  /// A request's result; empty if the daemon answers "not found".
+  public static <T> Optional<T> unlessMissing(EngineClient.Change<T> request) throws IOException {
+    try {
+      return Optional.of(request.attempt());
+    } catch (ApiException e) {
+      if (e.status != 404) {
+        throw e;
+      }
+      return Optional.empty();
+    }
   }
 }

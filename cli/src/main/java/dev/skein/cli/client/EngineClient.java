@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -74,6 +75,16 @@ public final class EngineClient implements Closeable {
       throw unexpected(target);
     }
     return answer.getAsJsonObject();
+  }
+
+  /// Fetches an object; empty if it does not exist.
+  public Optional<JsonObject> find(String target) throws IOException {
+    return ApiException.unlessMissing(() -> object(target));
+  }
+
+  /// Sends a DELETE; false if the object does not exist.
+  public boolean deleteIfPresent(String target) throws IOException {
+    return ApiException.unlessMissing(() -> call("DELETE", target, null)).isPresent();
   }
 
   /// Fetches a list; a null answer counts as empty.

@@ -1,10 +1,7 @@
 package dev.skein.state;
 
+import dev.skein.state.SortedTree.CursorIterator;
 import java.util.Collection;
-import java.util.Iterator;
-import java.util.function.BiFunction;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// An immutable map, sorted by its String keys. It shares structure with the maps it was made from:
@@ -72,48 +69,22 @@ public final class PersistentMap<V> {
 
   /// The keys, in order.
   public Collection<String> keys() {
-    return new View<>(() -> walk(tree::cursor, key -> true, (key, value) -> key), this::size);
+    return new View<>(
+        () -> new CursorIterator<>(tree.cursor(), key -> true, (key, value) -> key), this::size);
   }
 
   /// The values, in the order of their keys.
   public Collection<V> values() {
-    return new View<>(() -> walk(tree::cursor, key -> true, (key, value) -> value), this::size);
-  }
-
-  /// The values whose keys are not less than `from`, in order.
-  public Collection<V> valuesFrom(String from) {
-    return values(from, key -> true);
-  }
-
-  /// The values whose keys are not less than `from` but less than `to`, in order.
-  public Collection<V> valuesBetween(String from, String to) {
-    return values(from, key -> key.compareTo(to) < 0);
+    return new View<>(
+        () -> new CursorIterator<>(tree.cursor(), key -> true, (key, value) -> value), this::size);
   }
 
   /// The values whose keys begin with `prefix`, in order.
   public Collection<V> valuesWithPrefix(String prefix) {
-    return values(prefix, key -> key.startsWith(prefix));
-  }
-
-  private Collection<V> values(String from, Predicate<String> included) {
-    return View.uncounted(() -> walk(() -> tree.cursorFrom(from), included, (key, value) -> value));
-  }
-
-  private <E> Iterator<E> walk(
-      Supplier<SortedTree.Cursor<String, V>> start,
-      Predicate<String> included,
-      BiFunction<String, V, E> element) {
-    return new SortedTree.CursorIterator<String, V, E>(start.get()) {
-      @Override
-      boolean includes(String key) {
-        return included.test(key);
-      }
-
-      @Override
-      E element(String key, V value) {
-        return element.apply(key, value);
-      }
-    };
+    return View.uncounted(
+        () ->
+            new CursorIterator<>(
+                tree.cursorFrom(prefix), key -> key.startsWith(prefix), (_, value) -> value));
   }
 
   @Override

@@ -4,6 +4,8 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
+import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// A persistent B+tree: immutable, sorted by a comparator, sharing all untouched nodes with the
@@ -95,20 +97,9 @@ final class SortedTree<K, V> {
 
   /// As [Arrays#binarySearch]: the index of the key, or -(insertion point) - 1.
   private static <K, V> int search(Node<K, V> node, K key, Comparator<? super K> order) {
-    var low = 0;
-    var high = node.length() - 1;
-    while (low <= high) {
-      var middle = (low + high) >>> 1;
-      var compared = order.compare(node.key(middle), key);
-      if (compared < 0) {
-        low = middle + 1;
-      } else if (compared > 0) {
-        high = middle - 1;
-      } else {
-        return middle;
-      }
-    }
-    return -low - 1;
+    @SuppressWarnings("unchecked") // Only keys of this type are ever put in.
+    var keys = (K[]) node.keys;
+    return Arrays.binarySearch(keys, key, order);
   }
 
   /// Identifies the editor that may change a node in place.
@@ -416,36 +407,35 @@ final class SortedTree<K, V> {
   }
 
   /// Iterates over a cursor's entries up to the first one not included.
-  abstract static class CursorIterator<K, V, E> implements Iterator<E> {
+  static final class CursorIterator<K, V, E> implements Iterator<E> {
     private final Cursor<K, V> cursor;
+    private final Predicate<K> included;
+    private final BiFunction<K, V, E> element;
     private boolean ready;
     private boolean ended;
 
-    CursorIterator(Cursor<K, V> cursor) {
+    CursorIterator(Cursor<K, V> cursor, Predicate<K> included, BiFunction<K, V, E> element) {
       this.cursor = cursor;
+      this.included = included;
+      this.element = element;
     }
 
-    /// Whether the iteration includes this entry; the first excluded one ends it.
-    abstract boolean includes(K key);
-
-    abstract E element(K key, V value);
-
     @Override
-    public final boolean hasNext() {
+    public boolean hasNext() {
       if (!ready && !ended) {
-        ready = cursor.advance() && includes(cursor.key());
+        ready = cursor.advance() && included.test(cursor.key());
         ended = !ready;
       }
       return ready;
     }
 
     @Override
-    public final E next() {
+    public E next() {
       if (!hasNext()) {
         throw new NoSuchElementException();
       }
       ready = false;
-      return element(cursor.key(), cursor.value());
+      return element.apply(cursor.key(), cursor.value());
     }
   }
 }

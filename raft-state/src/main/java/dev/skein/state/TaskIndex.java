@@ -52,35 +52,21 @@ final class TaskIndex {
 
   Iterator<Ref> group(String group) {
     var refs = groups.get(group);
-    return refs == null ? noRefs() : walk(refs.cursor(), ref -> true);
+    return refs == null ? Collections.emptyIterator() : walk(refs.cursor(), ref -> true);
   }
 
   /// Starts at the first reference not before `from`, and ends at the first one not `included`.
   Iterator<Ref> group(String group, Ref from, Predicate<Ref> included) {
     var refs = groups.get(group);
-    return refs == null ? noRefs() : walk(refs.cursorFrom(from), included);
+    return refs == null ? Collections.emptyIterator() : walk(refs.cursorFrom(from), included);
   }
 
   Editor edit() {
     return new Editor(this);
   }
 
-  private static Iterator<Ref> noRefs() {
-    return Collections.emptyIterator();
-  }
-
   private static Iterator<Ref> walk(SortedTree.Cursor<Ref, Ref> cursor, Predicate<Ref> included) {
-    return new SortedTree.CursorIterator<Ref, Ref, Ref>(cursor) {
-      @Override
-      boolean includes(Ref ref) {
-        return included.test(ref);
-      }
-
-      @Override
-      Ref element(Ref key, Ref value) {
-        return key;
-      }
-    };
+    return new SortedTree.CursorIterator<>(cursor, included, (ref, _) -> ref);
   }
 
   /// A batch of changes. Owned by one thread.

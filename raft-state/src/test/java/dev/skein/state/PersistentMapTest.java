@@ -91,7 +91,7 @@ class PersistentMapTest {
   }
 
   @Test
-  void prefixesAndRangesAreCutExactly() {
+  void prefixesAreCutExactly() {
     var editor = PersistentMap.<String>empty().edit();
     for (var key : List.of("a", "ab", "aba", "abb", "ac", "b", "ba", "")) {
       editor.put(key, key);
@@ -100,8 +100,6 @@ class PersistentMapTest {
     assertThat(map.valuesWithPrefix("ab")).containsExactly("ab", "aba", "abb");
     assertThat(map.valuesWithPrefix("zz")).isEmpty();
     assertThat(map.valuesWithPrefix("")).hasSize(8);
-    assertThat(map.valuesBetween("ab", "ac")).containsExactly("ab", "aba", "abb");
-    assertThat(map.valuesFrom("abc")).containsExactly("ac", "b", "ba");
   }
 
   @Test
@@ -123,12 +121,9 @@ class PersistentMapTest {
     assertThat(List.copyOf(map.values())).isEqualTo(List.copyOf(expected.values()));
     var from = key(random.nextInt(6_000));
     var to = key(random.nextInt(6_000));
-    assertThat(List.copyOf(map.valuesFrom(from)))
-        .isEqualTo(List.copyOf(expected.tailMap(from).values()));
-    if (from.compareTo(to) <= 0) {
-      assertThat(List.copyOf(map.valuesBetween(from, to)))
-          .isEqualTo(List.copyOf(expected.subMap(from, to).values()));
-    }
+    var prefix = from.substring(0, random.nextInt(2, 7));
+    assertThat(List.copyOf(map.valuesWithPrefix(prefix)))
+        .isEqualTo(List.copyOf(expected.subMap(prefix, prefix + "z").values()));
     assertThat(map.get(from)).isEqualTo(expected.get(from));
     assertThat(map.containsKey(to)).isEqualTo(expected.containsKey(to));
   }

@@ -4,8 +4,8 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.ControlConnection;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.Services;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Task;
@@ -96,6 +96,6 @@ public final class AssignBench {
     LocalCluster.await(
         name + "'s tasks are not removed",
         500,
-        () -> client.list("/services?filters=" + Services.filter("name", name)).isEmpty());
+        () -> client.list(Query.of("/services").filter("name", name)).isEmpty());
   }
 }

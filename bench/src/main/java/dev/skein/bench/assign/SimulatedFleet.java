@@ -1,12 +1,11 @@
 package dev.skein.bench.assign;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.Services;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.ca.JoinToken;
 import dev.skein.worker.agent.Agent;
@@ -90,11 +89,7 @@ final class SimulatedFleet implements AutoCloseable {
 
   /// A service for these workers alone.
   static JsonObject service(String name, int replicas) {
-    var spec = Services.sleeping(name, replicas);
-    var constraints = new JsonArray();
-    constraints.add("node.role==worker");
-    Json.make(spec, "TaskTemplate.Placement").add("Constraints", constraints);
-    return spec;
+    return ProcessService.sleeping(name, replicas).on("node.role==worker").spec();
   }
 
   int size() {

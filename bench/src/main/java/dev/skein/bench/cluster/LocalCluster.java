@@ -4,9 +4,11 @@ import com.google.gson.JsonArray;
 import dev.skein.bench.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevCluster.Check;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.node.DirectoryTree;
@@ -28,13 +30,6 @@ public final class LocalCluster implements AutoCloseable {
   private final DevCluster cluster;
   private final List<DevNode> nodes = new ArrayList<>();
   private final Thread onExit = new Thread(this::remove);
-
-  /// A check that is repeated until it succeeds.
-  @FunctionalInterface
-  public interface Check {
-    /// Whether the wait is over.
-    boolean done() throws IOException;
-  }
 
   private LocalCluster(DevCluster cluster) {
     this.cluster = cluster;
@@ -184,7 +179,7 @@ public final class LocalCluster implements AutoCloseable {
   /// How many of a service's tasks run now.
   public static int running(EngineClient client, String service) throws IOException {
     for (var each :
-        client.list("/services?status=true&filters=" + Services.filter("name", service))) {
+        client.list(Query.of("/services").with("status", "true").filter("name", service))) {
       if (Json.text(each, "Spec.Name").equals(service)) {
         return (int) Json.number(each, "ServiceStatus.RunningTasks", 0);
       }

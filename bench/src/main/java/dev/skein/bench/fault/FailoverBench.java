@@ -3,12 +3,13 @@ package dev.skein.bench.fault;
 import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.Services;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ public final class FailoverBench {
         TRY_AGAIN_MS,
         () -> {
           try {
-            client.post("/services/create", Services.sleeping("probe-" + ++probes, 0));
+            client.post("/services/create", ProcessService.sleeping("probe-" + ++probes, 0).spec());
             return true;
           } catch (UnreachableException | UnknownOutcomeException | ApiException e) {
             refusal = String.valueOf(e.getMessage());
@@ -94,7 +95,7 @@ public final class FailoverBench {
       var other = cluster.managerBeside(leading);
       var victim = leader ? leading : victim(leading, other, i);
       try (var client = other.client()) {
-        client.post("/services/create", Services.sleeping(SERVICE, REPLICAS));
+        client.post("/services/create", ProcessService.sleeping(SERVICE, REPLICAS).spec());
         LocalCluster.await("the replicas do not start", () -> runningOn(client).size() == REPLICAS);
         var id =
             cluster.names().entrySet().stream()
@@ -123,24 +124,12 @@ public final class FailoverBench {
       cluster.restart(victim);
       try (var client = other.client()) {
         client.delete("/services/" + SERVICE);
-        LocalCluster.await("the tasks do not end", () -> !exists(client));
+        LocalCluster.await(
+            "the tasks do not end", () -> client.find("/services/" + SERVICE).isEmpty());
       }
     }
     Figures.printTimes(
         (leader ? "leading" : "other") + " node killed to all replicas elsewhere", times);
-  }
-
-  /// A removed service exists until its last task has ended.
-  private static boolean exists(EngineClient client) throws IOException {
-    try {
-      client.object("/services/" + SERVICE);
-      return true;
-    } catch (ApiException e) {
-      if (e.status() != 404) {
-        throw e;
-      }
-      return false;
-    }
   }
 
   /// Workers and followers in turn, but never the manager `asked`.
@@ -156,7 +145,7 @@ public final class FailoverBench {
   private static List<String> runningOn(EngineClient client) throws IOException {
     var nodes = new ArrayList<String>();
     try {
-      for (var task : client.list("/tasks?filters=" + Services.filter("service", SERVICE))) {
+      for (var task : client.list(Query.of("/tasks").filter("service", SERVICE))) {
         if (Json.text(task, "Status.State").equals("running")
             && Json.text(task, "DesiredState").equals("running")) {
           nodes.add(Json.text(task, "NodeID"));

@@ -4,10 +4,10 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.bench.cluster.ProcessUse;
-import dev.skein.bench.cluster.Services;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -50,12 +50,12 @@ public final class FootprintBench {
 
   private static void load(LocalCluster cluster) throws IOException, InterruptedException {
     try (var client = cluster.leader().client()) {
-      client.post("/services/create", Services.sleeping("sleepers", REPLICAS));
+      client.post("/services/create", ProcessService.sleeping("sleepers", REPLICAS).spec());
       LocalCluster.await(
           "the replicas do not start", () -> LocalCluster.running(client, "sleepers") == REPLICAS);
       for (var i = 0; i < WRITES; i++) {
         var name = "idle-" + i;
-        insist(() -> client.post("/services/create", Services.sleeping(name, 0)));
+        insist(() -> client.post("/services/create", ProcessService.sleeping(name, 0).spec()));
       }
       for (var i = 0; i < WRITES; i++) {
         var name = "idle-" + i;

@@ -1,21 +1,17 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.bench.RealTime;
+import dev.skein.bench.cluster.ProcessUse;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 
 /// A listening child process and its processor time.
 @RealTime
 final class ProxyProcess implements AutoCloseable {
   private static final long START_NANOS_MAX = 20_000_000_000L;
-
-  /// `USER_HZ`, which Linux fixes at 100 for `/proc`.
-  private static final double TICKS_PER_SECOND = 100;
 
   private final Process process;
 
@@ -44,10 +40,7 @@ final class ProxyProcess implements AutoCloseable {
 
   /// Processor seconds, user and system.
   double cpuSeconds() throws IOException {
-    var stat = Files.readString(Path.of("/proc/" + process.pid() + "/stat"));
-    // The fields after the command's closing parenthesis; utime and stime are the 14th and 15th.
-    var fields = List.of(stat.substring(stat.lastIndexOf(')') + 2).split(" "));
-    return (Long.parseLong(fields.get(11)) + Long.parseLong(fields.get(12))) / TICKS_PER_SECOND;
+    return ProcessUse.processorSeconds(process.pid());
   }
 
   @Override

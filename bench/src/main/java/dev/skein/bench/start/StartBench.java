@@ -4,8 +4,9 @@ import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.Services;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -50,7 +51,7 @@ public final class StartBench {
   private static double start(EngineClient client, String name)
       throws IOException, InterruptedException {
     var start = System.nanoTime();
-    client.post("/services/create", Services.sleeping(name, 1));
+    client.post("/services/create", ProcessService.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", 2, () -> LocalCluster.running(client, name) == 1);
     var millis = (System.nanoTime() - start) / 1e6;
     remove(client, name);
@@ -59,7 +60,7 @@ public final class StartBench {
 
   private static double scale(EngineClient client, String name)
       throws IOException, InterruptedException {
-    client.post("/services/create", Services.sleeping(name, 1));
+    client.post("/services/create", ProcessService.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", () -> LocalCluster.running(client, name) == 1);
     JsonObject service = client.object("/services/" + name);
     var version = Json.number(service, "Version.Index", 0);
@@ -79,7 +80,7 @@ public final class StartBench {
     client.delete("/services/" + name);
     LocalCluster.await(
         name + " is not removed",
-        () -> client.list("/services?filters=" + Services.filter("name", name)).isEmpty());
+        () -> client.list(Query.of("/services").filter("name", name)).isEmpty());
     LocalCluster.await(name + " has tasks left", () -> client.list("/tasks").isEmpty());
   }
 }

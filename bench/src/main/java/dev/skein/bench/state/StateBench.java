@@ -1,6 +1,7 @@
 package dev.skein.bench.state;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.bench.Figures;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ContainerStatus;
@@ -57,7 +58,7 @@ public final class StateBench {
     var services = createServicesAndNodes();
     var empty = heapBytes();
     createTasks(services);
-    report("heap per task, created", (heapBytes() - empty - idBytes()) / TASKS + " bytes");
+    Figures.print("heap per task, created", (heapBytes() - empty - idBytes()) / TASKS + " bytes");
     for (var state :
         List.of(
             TaskState.TASK_STATE_ACCEPTED,
@@ -66,7 +67,7 @@ public final class StateBench {
             TaskState.TASK_STATE_RUNNING)) {
       updateAll(state, 1, 64, 0);
     }
-    report("heap per task, running", (heapBytes() - empty - idBytes()) / TASKS + " bytes");
+    Figures.print("heap per task, running", (heapBytes() - empty - idBytes()) / TASKS + " bytes");
     // Refreshes of RUNNING: the same work as a transition, but repeatable.
     for (var shape : List.of(new int[] {100, 1}, new int[] {1, 64}, new int[] {1, 1})) {
       var rates = new double[ROUNDS];
@@ -74,7 +75,7 @@ public final class StateBench {
         rates[round] = updateAll(TaskState.TASK_STATE_RUNNING, shape[0], shape[1], round + 1);
       }
       Arrays.sort(rates);
-      report(
+      Figures.print(
           "task updates, %d per set, %d sets per entry".formatted(shape[0], shape[1]),
           "%.0f/s median of %d".formatted(rates[ROUNDS / 2], ROUNDS));
     }
@@ -190,7 +191,7 @@ public final class StateBench {
           SnapshotCodec.read(in);
         }
         var read = cpuNanos();
-        report(
+        Figures.print(
             "snapshot, round " + (round + 1),
             "%d bytes written in %d ms, loaded in %d ms"
                 .formatted(
@@ -235,9 +236,5 @@ public final class StateBench {
       System.gc();
     }
     return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
-  }
-
-  private static void report(String what, String figure) {
-    IO.println("%-45s %s".formatted(what, figure));
   }
 }

@@ -165,7 +165,7 @@ public final class ChaosCommands implements CommandProvider {
             "--all",
             "End all faults that are in force in the local cluster, or that of --host, and the run"
                 + " that injected them, from whatever terminal; and remove what it has made there.")
-        .flags(Flag.bool("all", (char) 0, "End all of them; nothing else can be ended yet"))
+        .flags(Flag.bool("all", "End all of them; nothing else can be ended yet"))
         .examples("skein chaos stop --all", "skein --host tcp://10.0.0.1:2376 chaos stop --all")
         .does(
             (context, arguments) -> {

@@ -54,7 +54,7 @@ final class ExerciseCommands {
   private static Leaf list() {
     return Leaf.of("[OPTIONS]", "List the exercises, and what was reached in them.")
         .flags(
-            Flag.string("format", (char) 0, "string", "Format: table, json, raw or a template"),
+            Flag.string("format", "string", "Format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein chaos exercise list")
         .does(
@@ -190,7 +190,7 @@ final class ExerciseCommands {
   private static Leaf score() {
     return Leaf.of("[OPTIONS]", "List what was reached, the latest last.")
         .flags(
-            Flag.string("format", (char) 0, "string", "Format: table, json, raw or a template"),
+            Flag.string("format", "string", "Format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only the points"))
         .examples("skein chaos exercise score", "skein chaos exercise score --format json")
         .does(

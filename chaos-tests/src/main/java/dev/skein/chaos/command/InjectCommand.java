@@ -44,12 +44,12 @@ final class InjectCommand {
         .arguments(1, 1)
         .words(FaultListing.names())
         .flags(
-            Flag.string("once", (char) 0, "name", "Do nothing if this was done under that name"),
-            Flag.string("for", (char) 0, "duration", "How long the fault lasts"),
-            Flag.string("deadman", (char) 0, "duration", "When it undoes itself at the latest"),
+            Flag.string("once", "name", "Do nothing if this was done under that name"),
+            Flag.string("for", "duration", "How long the fault lasts"),
+            Flag.string("deadman", "duration", "When it undoes itself at the latest"),
             Flag.of("seed", "uint", "Of what the fault leaves to chance", Flag::readUnsigned),
-            Flag.list("set", (char) 0, "option=value", "An option of the fault"),
-            Flag.list("other", (char) 0, "name,role,address", "Another node: m1,manager,10.0.0.1"))
+            Flag.list("set", "option=value", "An option of the fault"),
+            Flag.list("other", "name,role,address", "Another node: m1,manager,10.0.0.1"))
         .examples("skein chaos inject --once fault-1 --for 10s pause")
         .does(InjectCommand::run);
   }

@@ -111,10 +111,10 @@ final class RunCommands {
                 + " only if everything that was looked at held. ^C ends all faults.")
         .arguments(1, 1)
         .flags(
-            Flag.bool("dry-run", (char) 0, "Show what would be done, and do nothing"),
+            Flag.bool("dry-run", "Show what would be done, and do nothing"),
             Flag.of("seed", "uint", "Use this seed and not the file's", Flag::readUnsigned),
-            Flag.list("via", (char) 0, "host", "Ask this manager too, besides that of --host"),
-            Flag.string("report", (char) 0, "file", "Write a report as one HTML file"))
+            Flag.list("via", "host", "Ask this manager too, besides that of --host"),
+            Flag.string("report", "file", "Write a report as one HTML file"))
         .examples(
             "skein chaos run leader-dies.yaml",
             "skein chaos run --dry-run leader-dies.yaml",
@@ -245,8 +245,8 @@ final class RunCommands {
                 + " network.")
         .arguments(0, 1)
         .flags(
-            Flag.string("html", (char) 0, "file", "Write the run as an HTML file"),
-            Flag.string("format", (char) 0, "string", "Format: table, json, raw or a template"),
+            Flag.string("html", "file", "Write the run as an HTML file"),
+            Flag.string("format", "string", "Format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only ids"))
         .examples(
             "skein chaos report",

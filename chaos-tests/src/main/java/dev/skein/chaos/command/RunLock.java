@@ -1,11 +1,11 @@
 package dev.skein.chaos.command;
 
 import dev.skein.cli.command.FailureException;
+import dev.skein.cli.dev.ProcessStamp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -28,43 +28,27 @@ final class RunLock implements AutoCloseable {
   static RunLock take(Path directory) throws IOException {
     Files.createDirectories(directory);
     var file = directory.resolve(FILE);
-    var other = find(directory);
+    var other = ProcessStamp.read(directory.resolve(FILE));
     if (other.isPresent()) {
       throw new FailureException(
           "an experiment runs already (process %d); see: skein chaos status"
               .formatted(other.get().pid()));
     }
     var self = ProcessHandle.current();
-    Files.writeString(file, self.pid() + " " + started(self));
+    Files.writeString(file, ProcessStamp.of(self));
     return new RunLock(file);
-  }
-
-  private static long started(ProcessHandle process) {
-    return process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
-  }
-
-  private static Optional<ProcessHandle> find(Path directory) throws IOException {
-    var file = directory.resolve(FILE);
-    if (!Files.exists(file)) {
-      return Optional.empty();
-    }
-    var words = Files.readString(file).strip().split(" ", -1);
-    return words.length == 2
-        ? ProcessHandle.of(Long.parseLong(words[0]))
-            .filter(process -> started(process) == Long.parseLong(words[1]))
-        : Optional.empty();
   }
 
   /// The id of the process that runs an experiment, if any.
   static Optional<Long> holder(Path directory) throws IOException {
-    return find(directory).map(ProcessHandle::pid);
+    return ProcessStamp.read(directory.resolve(FILE)).map(ProcessHandle::pid);
   }
 
   /// Ends the running experiment, like `^C` in its terminal.
   ///
   /// @return whether there was one
   static boolean interrupt(Path directory, Duration within) throws IOException {
-    var process = find(directory);
+    var process = ProcessStamp.read(directory.resolve(FILE));
     if (process.isEmpty()) {
       return false;
     }

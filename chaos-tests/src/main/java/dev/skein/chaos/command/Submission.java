@@ -53,8 +53,8 @@ final class Submission {
                 + " and the exercise goes on.")
         .flags(
             PREDICT,
-            Flag.string("diagnosis", (char) 0, "answer", "What you found out: a letter, or a node"),
-            Flag.bool("give-up", (char) 0, "End it although the goal is not reached"))
+            Flag.string("diagnosis", "answer", "What you found out: a letter, or a node"),
+            Flag.bool("give-up", "End it although the goal is not reached"))
         .examples(
             "skein chaos exercise submit --predict 3",
             "skein chaos exercise submit --diagnosis m2",

@@ -4,12 +4,12 @@ import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.Cluster;
+import dev.skein.cli.dev.ProcessStamp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -64,13 +64,8 @@ public record ActiveFault(
   /// Writes this fault and its dead-man process to the file.
   void write(Path file, ProcessHandle deadman) throws IOException {
     var line = GSON.toJsonTree(this).getAsJsonObject();
-    line.addProperty("pid", deadman.pid());
-    line.addProperty("started", started(deadman));
+    line.addProperty("deadman", ProcessStamp.of(deadman));
     Files.writeString(file, GSON.toJson(line));
-  }
-
-  private static long started(ProcessHandle process) {
-    return process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
   }
 
   /// All faults in force, oldest first. Removes the files of dead processes.
@@ -91,9 +86,7 @@ public record ActiveFault(
   private static void read(Path file, List<Found> into) throws IOException {
     try {
       var json = JsonParser.parseString(Files.readString(file)).getAsJsonObject();
-      var deadman =
-          ProcessHandle.of(json.get("pid").getAsLong())
-              .filter(process -> started(process) == json.get("started").getAsLong());
+      var deadman = ProcessStamp.find(json.get("deadman").getAsString());
       if (deadman.isPresent()) {
         into.add(new Found(GSON.fromJson(json, ActiveFault.class), deadman.get()));
       } else {

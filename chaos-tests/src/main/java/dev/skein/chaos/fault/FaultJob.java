@@ -1,6 +1,5 @@
 package dev.skein.chaos.fault;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.RealTime;
@@ -10,6 +9,7 @@ import dev.skein.chaos.lab.Member;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -76,33 +76,25 @@ public final class FaultJob {
       job.await("has begun", START_WITHIN, false);
       job.requireWell();
     } catch (IOException e) {
-      job.remove();
+      cluster.remove(name);
       throw e;
     }
     return job::end;
   }
 
   private static JsonObject spec(String name, Fault fault, Site site) {
-    var spec = new JsonObject();
-    spec.addProperty("Name", name);
-    var labels = Json.make(spec, "Labels");
-    labels.addProperty(Cluster.LABEL, "fault");
-    labels.addProperty(FAULT, fault.name());
-    labels.addProperty(NODE, site.member().name());
-    labels.addProperty(OPTIONS, site.options().toString());
-    var job = Json.make(spec, "Mode.ReplicatedJob");
-    job.addProperty("MaxConcurrent", 1);
-    job.addProperty("TotalCompletions", 1);
-    var task = Json.make(spec, "TaskTemplate");
-    task.addProperty("Runtime", "process");
-    Json.make(task, "RestartPolicy").addProperty("Condition", "none");
-    var container = Json.make(task, "ContainerSpec");
-    container.addProperty("Image", "skein/process");
-    container.add("Command", strings(command(name, fault, site)));
-    container.addProperty("StopGracePeriod", GRACE.toNanos());
-    Json.make(task, "Placement")
-        .add("Constraints", strings(List.of("node.id==" + site.member().id())));
-    return spec;
+    var service = ProcessService.of(name, 1, command(name, fault, site));
+    service.spec().remove("Mode");
+    return service
+        .with("Mode.ReplicatedJob", "{MaxConcurrent: 1, TotalCompletions: 1}")
+        .with("TaskTemplate.RestartPolicy", "{Condition: none}")
+        .label(Cluster.LABEL, "fault")
+        .label(FAULT, fault.name())
+        .label(NODE, site.member().name())
+        .label(OPTIONS, site.options().toString())
+        .stopGrace(GRACE)
+        .on("node.id==" + site.member().id())
+        .spec();
   }
 
   /// The `skein chaos inject` command for the same injection as from here.
@@ -134,12 +126,6 @@ public final class FaultJob {
     return words;
   }
 
-  private static JsonArray strings(List<String> values) {
-    var array = new JsonArray();
-    values.forEach(array::add);
-    return array;
-  }
-
   /// Waits for the job's end, or cancels the job if much of its time is left.
   private void end() throws IOException {
     if (endNanos - System.nanoTime() > EARLY_NANOS) {
@@ -148,13 +134,13 @@ public final class FaultJob {
     }
     await("is undone", END_WITHIN, true);
     requireWell();
-    remove();
+    cluster.remove(name);
   }
 
   /// Has the task stopped early, and waits until it has ended.
   private void cancel() throws IOException {
     var ids = tasks().stream().map(task -> Json.text(task, "ID")).toList();
-    remove();
+    cluster.remove(name);
     cluster.await(
         new Condition(
             "the fault carried by %s to %s is undone".formatted(name, node.name()),
@@ -171,27 +157,14 @@ public final class FaultJob {
   }
 
   private static String state(Cluster cluster, String id) throws IOException {
-    try {
-      return Json.text(cluster.object(Query.of("/tasks", id).toString()), "Status.State");
-    } catch (ApiException e) {
-      if (e.status() == 404) {
-        return "remove";
-      }
-      throw e;
-    }
+    var task = ApiException.unlessMissing(() -> cluster.object("/tasks/" + id));
+    return task.map(found -> Json.text(found, "Status.State")).orElse("remove");
   }
 
   private List<JsonElement> tasks() throws IOException {
-    var tasks = new ArrayList<JsonElement>();
+
     var query = Query.of("/tasks").filters(Map.of("service", List.of(name))).toString();
-    try {
-      cluster.list(query).forEach(tasks::add);
-    } catch (ApiException e) {
-      if (e.status() != 404) {
-        throw e;
-      }
-    }
-    return tasks;
+    return ApiException.unlessMissing(() -> cluster.list(query).asList()).orElse(List.of());
   }
 
   private void await(String what, Duration within, boolean over) throws IOException {
@@ -250,19 +223,5 @@ public final class FaultJob {
       // The node's daemon may be down: use the task's state instead.
     }
     return text.isEmpty() ? Optional.empty() : Optional.of(text.toString().strip());
-  }
-
-  private void remove() throws IOException {
-    try {
-      cluster.ask(
-          client -> {
-            client.delete(Query.of("/services", name).toString());
-            return name;
-          });
-    } catch (ApiException e) {
-      if (e.status() != 404) {
-        throw e;
-      }
-    }
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Disk;
 import dev.skein.chaos.lab.LabNode;
 import java.io.IOException;
@@ -116,16 +115,11 @@ final class LogFaults {
   }
 
   private static boolean comesUp(Site site) throws IOException {
+    var node = site.node();
+    var within = Duration.ofSeconds(START_SECONDS);
     site.lab()
-        .await(
-            new Condition(
-                site.node().name() + " answers or has ended",
-                lab ->
-                    site.node().answers() || !site.node().isRunning()
-                        ? Optional.empty()
-                        : Optional.of("neither")),
-            Duration.ofSeconds(START_SECONDS));
-    return site.node().isRunning();
+        .await(node + " answers or has ended", within, () -> node.answers() || !node.isRunning());
+    return node.isRunning();
   }
 
   private static Optional<Path> newest(LabNode node, String prefix) throws IOException {

@@ -1,13 +1,11 @@
 package dev.skein.chaos.fault;
 
-import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.Cluster;
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Member;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 
 /// Managers that are demoted or made the leader; nodes that are drained.
 final class MemberFaults {
@@ -77,55 +75,38 @@ final class MemberFaults {
   /// Sets a field of a node's specification.
   private static void set(Cluster cluster, Member node, String field, String value)
       throws IOException {
-    cluster.await(
-        new Condition(
-            "the %s of %s is set to %s".formatted(field, node.name(), value),
-            at -> {
-              at.ask(
-                  client -> {
-                    var now = client.object("/nodes/" + node.name());
-                    var spec = now.getAsJsonObject("Spec");
-                    spec.addProperty(field, value);
-                    var version = now.getAsJsonObject("Version").get("Index").getAsLong();
-                    return client.post(
-                        "/nodes/%s/update?version=%d".formatted(id(now), version), spec);
-                  });
-              return Optional.empty();
-            }),
-        PATIENCE);
+    insist(
+        cluster,
+        "the %s of %s is set to %s".formatted(field, node.name(), value),
+        client -> {
+          var now = client.object("/nodes/" + node.name());
+          var spec = now.getAsJsonObject("Spec");
+          spec.addProperty(field, value);
+          var version = Json.number(now, "Version.Index", 0);
+          return client.post("/nodes/" + Json.text(now, "ID") + "/update?version=" + version, spec);
+        });
   }
 
   /// Sets a node's role, and waits until its daemon has adopted it.
   private static void setRole(Cluster cluster, Member node, String role) throws IOException {
     set(cluster, node, "Role", role);
     cluster.await(
-        new Condition(
-            node.name() + " is a " + role,
-            at -> {
-              var manager = at.object("/nodes/" + node.name()).has("ManagerStatus");
-              return manager == role.equals("manager")
-                  ? Optional.empty()
-                  : Optional.of("it is not yet");
-            }),
-        PATIENCE);
-  }
-
-  private static String id(JsonObject node) {
-    return node.get("ID").getAsString();
+        node.name() + " is a " + role,
+        PATIENCE,
+        () ->
+            cluster.object("/nodes/" + node.name()).has("ManagerStatus") == role.equals("manager"));
   }
 
   private static Injection lead(Site site) throws IOException {
     var path = "/skein/v1/nodes/" + site.member().name() + "/lead";
     // Refused during an election, or while the node is far behind.
-    site.cluster()
-        .await(
-            new Condition(
-                site.member().name() + " is made the leader",
-                at -> {
-                  at.ask(client -> client.post(path, null));
-                  return Optional.empty();
-                }),
-            PATIENCE);
+    insist(site.cluster(), site.member().name() + " leads", client -> client.post(path, null));
     return () -> {};
+  }
+
+  /// Repeats a request until a manager accepts it.
+  private static void insist(Cluster cluster, String goal, Cluster.Question<?> request)
+      throws IOException {
+    cluster.await(goal, PATIENCE, () -> cluster.ask(request) != null);
   }
 }

@@ -18,28 +18,15 @@ import java.util.Set;
 /// allowed only on nodes with a certain label, and services created here have names of their own.
 ///
 /// The list of nodes is fixed at the start. Thread-safe.
-public final class HostCluster implements Cluster {
+public record HostCluster(
+    List<Manager> entries,
+    List<? extends Member> nodes,
+    String prefix,
+    Path directory,
+    String launcher)
+    implements Cluster {
 
   private static final int LOOK_SECONDS = 3;
-
-  private final List<Manager> entries;
-  private final List<? extends Member> nodes;
-  private final String prefix;
-  private final Path directory;
-  private final String launcher;
-
-  private HostCluster(
-      List<Manager> entries,
-      List<? extends Member> nodes,
-      String prefix,
-      Path directory,
-      String launcher) {
-    this.entries = entries;
-    this.nodes = nodes;
-    this.prefix = prefix;
-    this.directory = directory;
-    this.launcher = launcher;
-  }
 
   /// Finds the cluster of the given managers.
   ///
@@ -138,16 +125,6 @@ public final class HostCluster implements Cluster {
   }
 
   @Override
-  public List<? extends Member> nodes() {
-    return nodes;
-  }
-
-  @Override
-  public List<Manager> entries() {
-    return entries;
-  }
-
-  @Override
   public Optional<? extends Member> findLeader() {
     for (var entry : entries) {
       try (var client = entry.client(LOOK_SECONDS)) {
@@ -162,16 +139,6 @@ public final class HostCluster implements Cluster {
       }
     }
     return Optional.empty();
-  }
-
-  @Override
-  public String prefix() {
-    return prefix;
-  }
-
-  @Override
-  public Path directory() {
-    return directory;
   }
 
   @Override

@@ -1,6 +1,5 @@
 package dev.skein.chaos.lab;
 
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.RealTime;
 import dev.skein.chaos.workload.Manager;
@@ -9,6 +8,8 @@ import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.ProcessStamp;
+import dev.skein.cli.format.Json;
 import dev.skein.node.DirectoryTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -108,7 +109,7 @@ public final class Lab implements Cluster, AutoCloseable {
     sweep(launcher);
     var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
     var self = ProcessHandle.current();
-    Files.writeString(root.resolve(OWNER), self.pid() + " " + startOf(self));
+    Files.writeString(root.resolve(OWNER), ProcessStamp.of(self));
     var lab = new Lab(clusterIn(root, launcher), launcher.toString(), true);
     try {
       if (plan.containers()) {
@@ -171,21 +172,11 @@ public final class Lab implements Cluster, AutoCloseable {
     try (var roots = Files.newDirectoryStream(ROOTS, ROOT_PREFIX + "*")) {
       for (var root : roots) {
         var owner = root.resolve(OWNER);
-        if (Files.exists(owner) && !lives(Files.readString(owner).split(" ", -1))) {
+        if (Files.exists(owner) && ProcessStamp.read(owner).isEmpty()) {
           remove(clusterIn(root, launcher));
         }
       }
     }
-  }
-
-  private static boolean lives(String[] owner) {
-    return ProcessHandle.of(Long.parseLong(owner[0]))
-        .filter(process -> startOf(process) == Long.parseLong(owner[1]))
-        .isPresent();
-  }
-
-  private static long startOf(ProcessHandle process) {
-    return process.info().startInstant().map(java.time.Instant::toEpochMilli).orElse(0L);
   }
 
   /// Sets the listener for the record of actions.
@@ -222,10 +213,7 @@ public final class Lab implements Cluster, AutoCloseable {
   /// @throws IllegalArgumentException if there is none
   @Override
   public LabNode node(String name) {
-    return nodes.stream()
-        .filter(node -> node.name().equals(name))
-        .findFirst()
-        .orElseThrow(() -> new IllegalArgumentException("no node " + name + " in " + nodes));
+    return (LabNode) Cluster.super.node(name);
   }
 
   /// The current leader, if it can be found in a few seconds.
@@ -241,8 +229,8 @@ public final class Lab implements Cluster, AutoCloseable {
     for (var manager : order) {
       try (var client = manager.client(LEADER_SECONDS)) {
         for (var node : client.list("/nodes")) {
-          if (isLeader(node.getAsJsonObject())) {
-            var leader = node(hostname(node));
+          if (Json.flag(node, "ManagerStatus.Leader")) {
+            var leader = node(Json.text(node, "Description.Hostname"));
             lastLeader = leader;
             return Optional.of(leader);
           }
@@ -252,16 +240,6 @@ public final class Lab implements Cluster, AutoCloseable {
       }
     }
     return Optional.empty();
-  }
-
-  private static boolean isLeader(JsonObject node) {
-    return node.get("ManagerStatus") instanceof JsonObject status
-        && status.has("Leader")
-        && status.get("Leader").getAsBoolean();
-  }
-
-  private static String hostname(JsonElement node) {
-    return node.getAsJsonObject().getAsJsonObject("Description").get("Hostname").getAsString();
   }
 
   @Override
@@ -351,10 +329,6 @@ public final class Lab implements Cluster, AutoCloseable {
 
   DevCluster cluster() {
     return cluster;
-  }
-
-  static boolean answers(DevNode node) throws IOException {
-    return DevCluster.answers(node);
   }
 
   /// Removes a lab made by [#create], with everything that runs in it.

@@ -2,11 +2,12 @@ package dev.skein.chaos.lab;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.TaskProcesses;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
@@ -18,7 +19,7 @@ import java.util.List;
 public final class LabNode implements Machine {
 
   private static final int STOP_SECONDS = 20;
-  private static final long LOG_BYTES_MAX = 16 << 20;
+  private static final int LOG_BYTES_MAX = 16 << 20;
 
   private final Lab lab;
   private final DevNode node;
@@ -91,7 +92,7 @@ public final class LabNode implements Machine {
 
   /// Whether the daemon answers.
   public boolean answers() throws IOException {
-    return Lab.answers(node);
+    return DevCluster.answers(node);
   }
 
   /// The processes of the daemon and its tasks.
@@ -277,13 +278,8 @@ public final class LabNode implements Machine {
   /// The daemon's log from a position on, at most 16 MB.
   public String logFrom(long position) throws IOException {
     try (var channel = Files.newByteChannel(log())) {
-      channel.position(Math.min(position, channel.size()));
-      var length = Math.min(channel.size() - channel.position(), LOG_BYTES_MAX);
-      var buffer = ByteBuffer.allocate((int) length);
-      while (buffer.hasRemaining() && channel.read(buffer) >= 0) {
-        // Until all of it is read.
-      }
-      return new String(buffer.array(), 0, buffer.position(), StandardCharsets.UTF_8);
+      var bytes = Channels.newInputStream(channel.position(position)).readNBytes(LOG_BYTES_MAX);
+      return new String(bytes, StandardCharsets.UTF_8);
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.skein.chaos.cluster;
 
+import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,12 +15,10 @@ final class Leftovers {
   /// Fails if a process still runs below `root`, or files are left there.
   static void requireNone(Path root) throws IOException {
     var left = new ArrayList<String>();
-    try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (var process : processes) {
-        var line = commandLine(process);
-        if (line.contains(root + "/")) {
-          left.add(process + ": " + line);
-        }
+    for (var process : ProcFs.processes()) {
+      var line = String.join(" ", ProcFs.arguments(process.pid()));
+      if (line.contains(root + "/")) {
+        left.add(process.pid() + ": " + line);
       }
     }
     try (var files = Files.list(root)) {
@@ -48,14 +47,5 @@ final class Leftovers {
       found.add(unified);
     }
     return found;
-  }
-
-  private static String commandLine(Path process) {
-    try {
-      return Files.readString(process.resolve("cmdline")).replace('\0', ' ');
-    } catch (IOException e) {
-      // The process has ended.
-      return "";
-    }
   }
 }

@@ -1,17 +1,16 @@
 package dev.skein.chaos.cluster;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Json;
+import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -30,30 +29,21 @@ public record Tasks(
 
   /// All tasks of a service, from any manager.
   public static List<Tasks> of(TestNode manager, String service) throws IOException {
-    var filter = URLEncoder.encode("{\"service\":[\"" + service + "\"]}", StandardCharsets.UTF_8);
-    JsonArray list;
+    var query = Query.of("/tasks").filters(Map.of("service", List.of(service)));
     try (var client = manager.client()) {
-      list = client.list("/tasks?filters=" + filter);
+      return client.list(query.toString()).asList().stream().map(Tasks::parse).toList();
     }
-    var tasks = new ArrayList<Tasks>();
-    for (var json : list) {
-      tasks.add(parse(json));
-    }
-    return tasks;
   }
 
-  private static Tasks parse(JsonElement json) {
-    var task = json.getAsJsonObject();
-    var status = task.getAsJsonObject("Status");
-    var container = status.getAsJsonObject("ContainerStatus");
+  private static Tasks parse(JsonElement task) {
     return new Tasks(
-        task.get("ID").getAsString(),
-        task.has("Slot") ? task.get("Slot").getAsInt() : 0,
-        task.has("NodeID") ? task.get("NodeID").getAsString() : "",
-        status.get("State").getAsString(),
-        task.get("DesiredState").getAsString(),
-        status.has("Err") ? status.get("Err").getAsString() : "",
-        container != null && container.has("PID") ? container.get("PID").getAsLong() : 0);
+        Json.text(task, "ID"),
+        (int) Json.number(task, "Slot", 0),
+        Json.text(task, "NodeID"),
+        Json.text(task, "Status.State"),
+        Json.text(task, "DesiredState"),
+        Json.text(task, "Status.Err"),
+        Json.number(task, "Status.ContainerStatus.PID", 0));
   }
 
   /// The running tasks that should run.
@@ -90,18 +80,10 @@ public record Tasks(
   /// this machine.
   public static List<String> alive(TestCluster cluster, String service) throws IOException {
     var found = new ArrayList<String>();
-    try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (var process : processes) {
-        if (!worksBelow(cluster.directory(), process)) {
-          continue;
-        }
-        var environment = environment(process);
-        if (environment.contains("SKEIN_SERVICE_NAME=" + service)) {
-          environment.stream()
-              .filter(variable -> variable.startsWith("SKEIN_TASK_ID="))
-              .map(variable -> variable.substring(variable.indexOf('=') + 1))
-              .forEach(found::add);
-        }
+    for (var process : ProcFs.processes()) {
+      if (worksBelow(cluster.directory(), Path.of("/proc/" + process.pid()))
+          && ProcFs.hasEnvironment(process.pid(), "SKEIN_SERVICE_NAME=" + service)) {
+        ProcFs.variable(process.pid(), "SKEIN_TASK_ID").ifPresent(found::add);
       }
     }
     return found;
@@ -114,17 +96,6 @@ public record Tasks(
     } catch (IOException e) {
       // The process has ended.
       return false;
-    }
-  }
-
-  private static List<String> environment(Path process) {
-    try {
-      return List.of(Files.readString(process.resolve("environ")).split("\0"));
-    } catch (NoSuchFileException e) {
-      return List.of();
-    } catch (IOException e) {
-      // The process has ended, or its memory is gone already.
-      return Objects.requireNonNull(List.<String>of());
     }
   }
 }

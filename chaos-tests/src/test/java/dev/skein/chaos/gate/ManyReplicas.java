@@ -1,22 +1,21 @@
 package dev.skein.chaos.gate;
 
 import com.google.gson.JsonElement;
-import com.google.gson.JsonParser;
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.reconcile.ReconcilePlanner;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.util.Optional;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /// The gate's last step: creates and removes a service with as many replicas as the API accepts,
@@ -50,15 +49,11 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
     var made = began;
     try {
       lab.ask(client -> client.post("/services/create", spec(REPLICAS)));
-      lab.await(lastTask(true), WITHIN);
+      lab.await("all tasks are made", WITHIN, this::hasLastTask);
       made = System.nanoTime();
       lab.ask(ManyReplicas::scaleToNothing);
-      lab.await(lastTask(false), WITHIN);
-      lab.ask(
-          client -> {
-            client.delete("/services/" + SERVICE);
-            return SERVICE;
-          });
+      lab.await("all tasks are gone", WITHIN, () -> !hasLastTask());
+      lab.remove(SERVICE);
     } catch (IOException e) {
       matrix.problem(row, String.valueOf(e.getMessage()));
     }
@@ -83,16 +78,7 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   }
 
   private static JsonElement spec(long replicas) {
-    return JsonParser.parseString(
-        """
-        {"Name": "%s",
-         "TaskTemplate": {
-           "Runtime": "process",
-           "ContainerSpec": {"Command": ["sleep", "100000"]},
-           "Placement": {"Constraints": ["node.labels.crowd==welcome"]}},
-         "Mode": {"Replicated": {"Replicas": %d}}}
-        """
-            .formatted(SERVICE, replicas));
+    return ProcessService.sleeping(SERVICE, replicas).on("node.labels.crowd==welcome").spec();
   }
 
   private static JsonElement scaleToNothing(EngineClient client) throws IOException {
@@ -101,17 +87,9 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   }
 
   /// Tasks are created and removed in the order of their slots, so the last one is enough.
-  private static Condition lastTask(boolean there) {
-    var filters =
-        URLEncoder.encode(
-            "{\"service\": [\"%s\"], \"name\": [\"%s.%d.\"]}".formatted(SERVICE, SERVICE, TASKS),
-            StandardCharsets.UTF_8);
-    return new Condition(
-        "all %d tasks are %s".formatted(TASKS, there ? "made" : "gone"),
-        cluster ->
-            cluster.list("/tasks?filters=" + filters).isEmpty() != there
-                ? Optional.empty()
-                : Optional.of(there ? "the last is not there yet" : "the last is still there"));
+  private boolean hasLastTask() throws IOException {
+    var last = Map.of("service", List.of(SERVICE), "name", List.of(SERVICE + "." + TASKS + "."));
+    return !lab.list(Query.of("/tasks").filters(last).toString()).isEmpty();
   }
 
   /// How many times a manager has become leader.

@@ -30,6 +30,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
@@ -74,19 +75,13 @@ enum Mutation {
 
   AN_UPDATE_REPLACES_ALL_AT_ONCE(
       UpdatePlanner.class,
-      seeing(
-          service -> {
-            service.getSpecBuilder().getUpdateConfigBuilder().setParallelism(0);
-            return service;
-          })),
+      seeing(service -> service.getSpecBuilder().getUpdateConfigBuilder().setParallelism(0))),
 
   A_ROLLBACK_REPLACES_WHAT_STILL_RUNS(
       UpdatePlanner.class,
       seeing(
-          service -> {
-            service.getSpecBuilder().getTaskTemplateBuilder().setForceUpdate(Long.MAX_VALUE);
-            return service;
-          })),
+          service ->
+              service.getSpecBuilder().getTaskTemplateBuilder().setForceUpdate(Long.MAX_VALUE))),
 
   AN_UPDATE_KNOWS_NO_BUDGET(UpdatePlanner.class, seeing(Mutation::withoutBudget)),
 
@@ -95,7 +90,7 @@ enum Mutation {
       seeing(
           service -> {
             service.getSpecBuilder().getUpdateConfigBuilder().setParallelism(0);
-            return withoutBudget(service);
+            withoutBudget(service);
           })),
 
   AN_UPDATE_DOES_NOT_HOLD_AFTER_ITS_CANARIES(
@@ -112,7 +107,6 @@ enum Mutation {
                   .getReplicatedJobBuilder()
                   .setMaxConcurrent(Integer.MAX_VALUE);
             }
-            return service;
           })),
 
   A_JOB_RUNS_AGAIN_WHAT_IT_HAS_COMPLETED(
@@ -122,7 +116,6 @@ enum Mutation {
             if (service.getSpec().getMode().hasReplicatedJob()) {
               service.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(1);
             }
-            return service;
           })),
 
   A_DUE_RUN_IS_BEGUN_AGAIN_AND_AGAIN(
@@ -139,7 +132,6 @@ enum Mutation {
                   .getScheduleBuilder()
                   .setConcurrency(ScheduleConcurrency.SCHEDULE_CONCURRENCY_REPLACE);
             }
-            return service;
           })),
 
   AN_EARLIER_RUN_IS_NEVER_STOPPED(ReconcilePlanner.class, without(Mutation::stops)),
@@ -332,18 +324,19 @@ enum Mutation {
     return ChangeSets.update(spoiled.build());
   }
 
-  private static Service.Builder withoutBudget(Service.Builder service) {
+  private static void withoutBudget(Service.Builder service) {
     service.getSpecBuilder().clearMaxUnavailable();
-    return service;
   }
 
   /// Shows altered services to the real planner.
-  private static UnaryOperator<Planner> seeing(UnaryOperator<Service.Builder> spoiled) {
+  private static UnaryOperator<Planner> seeing(Consumer<Service.Builder> spoiled) {
     return real ->
         (state, dirty, now) -> {
           var changes = new ArrayList<Change>();
           for (var service : state.services().values()) {
-            changes.add(ChangeSets.update(spoiled.apply(service.toBuilder()).build()));
+            var shown = service.toBuilder();
+            spoiled.accept(shown);
+            changes.add(ChangeSets.update(shown.build()));
           }
           var seen = state.apply(state.index() + 1, List.of(ChangeSets.of(now, changes))).state();
           var plan = real.plan(seen, dirty, now);

@@ -1,16 +1,14 @@
 package dev.skein.cli.client;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
+import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 
 /// Builds a request target from path segments and query parameters, percent-encoded.
 public final class Query {
-  private static final String UNRESERVED =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";
 
   private final StringBuilder target;
   private boolean any;
@@ -47,34 +45,24 @@ public final class Query {
     return with(name, Long.toString(value));
   }
 
+  /// The whole target, with a single filter.
+  public String filter(String key, String value) {
+    return filters(Map.of(key, List.of(value))).toString();
+  }
+
   /// Appends `filters` unless empty.
   public Query filters(Map<String, List<String>> filters) {
     if (filters.isEmpty()) {
       return this;
     }
     JsonObject all = new JsonObject();
-    filters.forEach(
-        (key, values) -> {
-          JsonArray list = new JsonArray();
-          values.forEach(list::add);
-          all.add(key, list);
-        });
+    filters.forEach((key, values) -> all.add(key, Json.strings(values)));
     return with("filters", Json.write(all));
   }
 
-  /// Percent-encodes all but the unreserved characters.
+  /// Percent-encodes a path segment or a value.
   static String encode(String text) {
-    StringBuilder encoded = new StringBuilder(text.length() + 16);
-    for (byte b : text.getBytes(StandardCharsets.UTF_8)) {
-      if (b > 0 && UNRESERVED.indexOf(b) >= 0) {
-        encoded.append((char) b);
-      } else {
-        encoded.append('%');
-        encoded.append(Character.toUpperCase(Character.forDigit(b >> 4 & 15, 16)));
-        encoded.append(Character.toUpperCase(Character.forDigit(b & 15, 16)));
-      }
-    }
-    return encoded.toString();
+    return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
   }
 
   /// The whole target.

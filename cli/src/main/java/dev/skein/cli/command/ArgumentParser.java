@@ -1,6 +1,7 @@
 package dev.skein.cli.command;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
@@ -74,7 +75,7 @@ final class ArgumentParser {
     return parsed;
   }
 
-  private CommandSpec spec() {
+  CommandSpec spec() {
     CommandSpec spec = CommandSpec.create();
     spec.parser()
         .overwrittenOptionsAllowed(true)
@@ -92,7 +93,12 @@ final class ArgumentParser {
       spec.addOption(
           flag.isSwitch()
               ? option.type(boolean.class).arity("0..1").preprocessor(ON).build()
-              : option.type(List.class).auxiliaryTypes(String.class).arity("1").build());
+              : option
+                  .type(List.class)
+                  .auxiliaryTypes(String.class)
+                  .arity("1")
+                  .completionCandidates(flag.choices())
+                  .build());
     }
     if (interspersed) {
       spec.addPositional(
@@ -121,14 +127,11 @@ final class ArgumentParser {
   private UsageException unknown(String word) {
     if (!word.startsWith(END_OF_OPTIONS)) {
       return new UsageException(
-          "unknown shorthand flag: '"
-              + word.charAt(Math.min(1, word.length() - 1))
-              + "' in "
-              + word);
+          "unknown shorthand flag: '%.1s' in %s".formatted(word.substring(1), word));
     }
     int equals = word.indexOf('=');
     String name = word.substring(2, equals < 0 ? word.length() : equals);
-    String near = Suggestion.nearest(name, flags.stream().map(Flag::name).toList());
+    String near = nearest(name, flags.stream().map(Flag::name).toList());
     return new UsageException(
         "unknown flag: --" + name + (near == null ? "" : ". Did you mean --" + near + "?"));
   }
@@ -143,13 +146,19 @@ final class ArgumentParser {
         parsed.option(flag, flag.reader().apply(value));
       } catch (IllegalArgumentException e) {
         throw new UsageException(
-            "invalid argument \""
-                + value
-                + "\" for \""
-                + flag.label()
-                + "\" flag: "
-                + e.getMessage());
+            "invalid argument \"%s\" for \"%s\" flag: %s"
+                .formatted(value, flag.label(), e.getMessage()));
       }
     }
+  }
+
+  /// The candidate that is most similar to a mistyped word, or null.
+  static @Nullable String nearest(String typed, List<String> candidates) {
+    // Options are passed as commands too: picocli compares only the first letters of options.
+    CommandSpec spec = CommandSpec.create();
+    candidates.stream().distinct().forEach(name -> spec.addSubcommand(name, CommandSpec.create()));
+    List<String> similar =
+        new UnmatchedArgumentException(new CommandLine(spec), List.of(typed)).getSuggestions();
+    return similar.isEmpty() ? null : similar.getFirst();
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.client.EngineClient;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +26,12 @@ public sealed interface Command {
   /// @param description one sentence for the group's help
   /// @param entries its commands, in the order of the help
   record Group(String description, List<Entry> entries) implements Command {}
+
+  /// An [Action] with a client of the daemon, which is closed afterwards.
+  @FunctionalInterface
+  interface ClientAction {
+    int run(CommandContext context, Arguments arguments, EngineClient client) throws IOException;
+  }
 
   /// Executes a command.
   @FunctionalInterface
@@ -142,6 +149,16 @@ public sealed interface Command {
     public Builder examples(String... lines) {
       examples.addAll(List.of(lines));
       return this;
+    }
+
+    /// Completes the command with an action that calls the daemon.
+    public Leaf calls(ClientAction action) {
+      return does(
+          (context, arguments) -> {
+            try (EngineClient client = context.client()) {
+              return action.run(context, arguments, client);
+            }
+          });
     }
 
     /// Sets the action and completes the command.

@@ -11,6 +11,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.OptionSpec;
 
 /// `skein completion SHELL`, and the hidden command that its scripts call for candidates.
 final class CompletionCommand {
@@ -93,7 +95,7 @@ final class CompletionCommand {
     while (at < end && command instanceof Group group) {
       String word = words.get(at++);
       if (word.startsWith("-")) {
-        at += globalValue(word);
+        at += valueOption(Program.GLOBAL, word) == null ? 0 : 1;
         continue;
       }
       Entry entry = Program.find(group, word);
@@ -112,26 +114,11 @@ final class CompletionCommand {
     };
   }
 
-  private static int globalValue(String word) {
-    for (Flag flag : Program.GLOBAL) {
-      if (!flag.isSwitch()
-          && (word.equals("--" + flag.name()) || word.equals("-" + flag.shorthand()))) {
-        return 1;
-      }
-    }
-    return 0;
-  }
-
   private static Iterable<String> leafCandidates(
       CommandContext context, Leaf leaf, List<String> before, String last) {
-    if (!before.isEmpty()) {
-      String previous = before.getLast();
-      for (Flag flag : leaf.flags()) {
-        if (!flag.isSwitch()
-            && (previous.equals("--" + flag.name()) || previous.equals("-" + flag.shorthand()))) {
-          return flag.choices();
-        }
-      }
+    OptionSpec option = before.isEmpty() ? null : valueOption(leaf.flags(), before.getLast());
+    if (option != null) {
+      return option.completionCandidates();
     }
     if (last.startsWith("-")) {
       return names(leaf.flags());
@@ -165,5 +152,11 @@ final class CompletionCommand {
       return List.of();
     }
     return names;
+  }
+
+  /// The option that a word names, if it takes a value.
+  private static @Nullable OptionSpec valueOption(List<Flag> flags, String word) {
+    OptionSpec option = new ArgumentParser(flags, true).spec().optionsMap().get(word);
+    return option != null && option.arity().min() > 0 ? option : null;
   }
 }

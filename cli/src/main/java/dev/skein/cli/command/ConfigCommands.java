@@ -230,17 +230,14 @@ enum ConfigCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
                     context,
                     arguments,
                     noun,
                     name -> client.object(Query.of(path(), name).toString()),
-                    this::pretty);
-              }
-            });
+                    this::pretty));
   }
 
   private String pretty(JsonObject config) {
@@ -264,17 +261,14 @@ enum ConfigCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} rm {name}"))
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.run(
+        .calls(
+            (context, arguments, client) ->
+                ForEachArgument.run(
                     context,
                     arguments.positional(),
                     name -> {
                       client.delete(Query.of(path(), name).toString());
                       context.out().println(name);
-                    });
-              }
-            });
+                    }));
   }
 }

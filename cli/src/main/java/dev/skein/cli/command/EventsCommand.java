@@ -33,9 +33,9 @@ final class EventsCommand {
     return Leaf.of("[OPTIONS]", "Show what happens in the swarm, as it happens.")
         .flags(
             Filters.FILTER,
-            Flag.string("format", (char) 0, "string", "Print with a template, or 'json'"),
-            Flag.string("since", (char) 0, "string", "Show also what happened since then"),
-            Flag.string("until", (char) 0, "string", "End then"),
+            Flag.string("format", "string", "Print with a template, or 'json'"),
+            Flag.string("since", "string", "Show also what happened since then"),
+            Flag.string("until", "string", "End then"),
             Flag.of(
                 "after-index",
                 "uint",

@@ -27,17 +27,14 @@ final class FileFlags {
     List<Flag> flags = new ArrayList<>();
     for (String noun : NOUNS) {
       flags.add(adding(noun + "-add", noun));
-      flags.add(Flag.list(noun + "-rm", (char) 0, "list", "Remove a " + noun + " by its name"));
+      flags.add(Flag.list(noun + "-rm", "list", "Remove a " + noun + " by its name"));
     }
     return flags;
   }
 
   private static Flag adding(String flag, String noun) {
     return Flag.list(
-            flag,
-            (char) 0,
-            noun,
-            "Give tasks a " + noun + ": NAME, or source=,target=,uid=,gid=,mode=")
+            flag, noun, "Give tasks a " + noun + ": NAME, or source=,target=,uid=,gid=,mode=")
         .reading(FileOption::parse);
   }
 

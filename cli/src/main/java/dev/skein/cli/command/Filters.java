@@ -14,12 +14,11 @@ final class Filters {
   static final Flag FORMAT =
       Flag.string(
           "format",
-          (char) 0,
           "string",
           "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
               + " for example '{{.ID}}\\t{{.Name}}'");
   static final Flag QUIET = Flag.bool("quiet", 'q', "Print only ids");
-  static final Flag NO_TRUNC = Flag.bool("no-trunc", (char) 0, "Do not shorten what is printed");
+  static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not shorten what is printed");
 
   private Filters() {}
 

@@ -28,9 +28,19 @@ public record Flag(
     return new Flag(name, shorthand, "", description, false, "", List.of(), Flag::readBoolean);
   }
 
+  /// The same without a shorthand.
+  public static Flag bool(String name, String description) {
+    return bool(name, (char) 0, description);
+  }
+
   /// An option with a text value.
   public static Flag string(String name, char shorthand, String type, String description) {
     return new Flag(name, shorthand, type, description, false, "", List.of(), text -> text);
+  }
+
+  /// The same without a shorthand.
+  public static Flag string(String name, String type, String description) {
+    return string(name, (char) 0, type, description);
   }
 
   /// An option whose value `reader` parses.
@@ -41,6 +51,11 @@ public record Flag(
   /// An option that can be repeated.
   public static Flag list(String name, char shorthand, String type, String description) {
     return new Flag(name, shorthand, type, description, true, "", List.of(), text -> text);
+  }
+
+  /// The same without a shorthand.
+  public static Flag list(String name, String type, String description) {
+    return list(name, (char) 0, type, description);
   }
 
   /// An option with a fixed set of values.

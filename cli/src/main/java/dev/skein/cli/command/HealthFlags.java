@@ -19,7 +19,6 @@ final class HealthFlags {
     return List.of(
         Flag.string(
             "health-cmd",
-            (char) 0,
             "string",
             "A line for the shell, run beside a task: the task is healthy when it exits with 0"),
         Flag.of(
@@ -43,7 +42,7 @@ final class HealthFlags {
             .byDefault("3"),
         duration("health-start-period", "How long failures after the start do not count", "0s"),
         duration("health-start-interval", "Time between two probes in the start period", "5s"),
-        Flag.bool("no-healthcheck", (char) 0, "Have no health check, not even the image's own"));
+        Flag.bool("no-healthcheck", "Have no health check, not even the image's own"));
   }
 
   private static Flag duration(String name, String description, String unset) {

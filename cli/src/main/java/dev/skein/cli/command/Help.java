@@ -5,8 +5,13 @@ import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
 import java.util.ArrayList;
 import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Help.Ansi;
+import picocli.CommandLine.Help.Column;
+import picocli.CommandLine.Help.Column.Overflow;
+import picocli.CommandLine.Help.TextTable;
 
-/// Formats the commands' help.
+/// The commands' help in Docker's layout. picocli aligns and wraps it.
 final class Help {
   private static final int WIDTH = 90;
   private static final int COLUMN_MAX = 40;
@@ -52,7 +57,9 @@ final class Help {
   static String leaf(List<String> path, Leaf leaf) {
     StringBuilder out = new StringBuilder();
     out.append(usage(path, leaf)).append("\n\n");
-    wrap(leaf.description(), 0, 0, out);
+    TextTable text = table(new Column(WIDTH, 0, Overflow.WRAP));
+    text.addRowValues(leaf.description());
+    out.append(text);
     options(leaf.flags(), out);
     if (!leaf.examples().isEmpty()) {
       out.append("\nExamples:\n");
@@ -69,10 +76,7 @@ final class Help {
     List<String[]> rows = new ArrayList<>();
     for (Flag flag : flags) {
       String label =
-          (flag.shorthand() == 0 ? "    " : "-" + flag.shorthand() + ", ")
-              + "--"
-              + flag.name()
-              + (flag.isSwitch() ? "" : " " + flag.type());
+          (flag.shorthand() == 0 ? "    " : "") + (flag.label() + " " + flag.type()).strip();
       rows.add(new String[] {label, description(flag)});
     }
     columns(rows, out);
@@ -90,48 +94,17 @@ final class Help {
   }
 
   private static void columns(List<String[]> rows, StringBuilder out) {
-    int column = 0;
-    for (String[] row : rows) {
-      column = Math.max(column, row[0].length());
-    }
-    column = Math.min(column, COLUMN_MAX) + 3;
-    for (String[] row : rows) {
-      out.append("  ").append(row[0]);
-      int used = row[0].length();
-      if (used + 3 > column) {
-        out.append('\n');
-        used = -2;
-      }
-      out.repeat(' ', column - used);
-      wrap(row[1], column + 2, column + 2, out);
-    }
+    int left =
+        Math.min(COLUMN_MAX, rows.stream().mapToInt(row -> row[0].length()).max().orElse(0)) + 2;
+    TextTable table =
+        table(new Column(left, 2, Overflow.SPAN), new Column(WIDTH - left, 3, Overflow.WRAP));
+    rows.forEach(table::addRowValues);
+    out.append(table);
   }
 
-  private static void wrap(String text, int used, int indent, StringBuilder out) {
-    int column = used;
-    boolean first = true;
-    for (String paragraph : text.split("\n", -1)) {
-      if (!first) {
-        out.append('\n');
-        out.repeat(' ', indent);
-        column = indent;
-      }
-      first = true;
-      for (String word : paragraph.split(" ", -1)) {
-        if (!first && column + 1 + word.length() > WIDTH) {
-          out.append('\n');
-          out.repeat(' ', indent);
-          column = indent;
-        } else if (!first) {
-          out.append(' ');
-          column++;
-        }
-        out.append(word);
-        column += word.length();
-        first = false;
-      }
-      first = false;
-    }
-    out.append('\n');
+  private static TextTable table(Column... columns) {
+    TextTable table = TextTable.forColumns(CommandLine.Help.defaultColorScheme(Ansi.OFF), columns);
+    table.indentWrappedLines = 0;
+    return table;
   }
 }

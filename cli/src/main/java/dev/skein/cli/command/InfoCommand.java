@@ -22,20 +22,19 @@ final class InfoCommand {
         .flags(
             Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
         .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
-        .does(InfoCommand::run);
+        .calls(InfoCommand::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
-    try (EngineClient client = context.client()) {
-      JsonObject info = client.object("/info");
-      String format = arguments.text("format");
-      if (format == null || format.isEmpty()) {
-        context.out().print(words(info, client.endpoint().toString()));
-      } else if (format.equals("json")) {
-        context.out().println(Json.write(info));
-      } else {
-        context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
-      }
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    JsonObject info = client.object("/info");
+    String format = arguments.text("format");
+    if (format == null || format.isEmpty()) {
+      context.out().print(words(info, client.endpoint().toString()));
+    } else if (format.equals("json")) {
+      context.out().println(Json.write(info));
+    } else {
+      context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
     }
     return ExitCode.SUCCESS;
   }

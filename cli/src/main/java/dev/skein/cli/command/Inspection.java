@@ -20,7 +20,7 @@ final class Inspection {
           'f',
           "string",
           "Print with a template, for example '{{.ID}}', '{{json .Spec}}'; 'json' prints one line");
-  static final Flag PRETTY = Flag.bool("pretty", (char) 0, "Print for people");
+  static final Flag PRETTY = Flag.bool("pretty", "Print for people");
 
   /// Fetches one object by its id or name.
   interface Fetch {
@@ -65,14 +65,9 @@ final class Inspection {
     JsonArray found = new JsonArray();
     List<String> missing = new ArrayList<>();
     for (String reference : arguments.positional()) {
-      try {
-        found.add(fetch.fetch(reference));
-      } catch (ApiException e) {
-        if (e.status() != 404) {
-          throw e;
-        }
-        missing.add("Error: no such " + kind + ": " + reference);
-      }
+      ApiException.unlessMissing(() -> fetch.fetch(reference))
+          .ifPresentOrElse(
+              found::add, () -> missing.add("Error: no such " + kind + ": " + reference));
     }
     if (arguments.is("pretty") || (inWords && format == null)) {
       String separator = "";

@@ -81,15 +81,13 @@ final class NodeCommands {
         .arguments(1, 1)
         .naming(Naming.NODES)
         .examples("skein node lead node-2")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                String name = arguments.argument(0);
-                client.post(
-                    Query.of("/skein/v1/nodes", id(client, name)).path("/lead").toString(), null);
-                context.out().println("Node " + name + " leads the swarm.");
-                return ExitCode.SUCCESS;
-              }
+        .calls(
+            (context, arguments, client) -> {
+              String name = arguments.argument(0);
+              client.post(
+                  Query.of("/skein/v1/nodes", id(client, name)).path("/lead").toString(), null);
+              context.out().println("Node " + name + " leads the swarm.");
+              return ExitCode.SUCCESS;
             });
   }
 
@@ -114,9 +112,9 @@ final class NodeCommands {
                     GoDuration::parse)
                 .byDefault("10m"),
             Flag.choice("role", "What the node is", "worker", "manager"),
-            Flag.list("label-add", (char) 0, "list", "Add or change a label (KEY=VALUE)")
+            Flag.list("label-add", "list", "Add or change a label (KEY=VALUE)")
                 .reading(KeyValue::parse),
-            Flag.list("label-rm", (char) 0, "list", "Remove a label by its key"),
+            Flag.list("label-rm", "list", "Remove a label by its key"),
             SwarmCommands.EPHEMERAL,
             SwarmCommands.EPHEMERAL_AFTER)
         .arguments(1, 1)
@@ -124,21 +122,20 @@ final class NodeCommands {
         .examples(
             "skein node update --availability drain --drain-deadline 5m node-2",
             "skein node update --label-add disk=ssd --label-rm old node-2")
-        .does(NodeCommands::runUpdate);
+        .calls(NodeCommands::runUpdate);
   }
 
-  private static int runUpdate(CommandContext context, Arguments arguments) throws IOException {
+  private static int runUpdate(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String name = arguments.argument(0);
-    try (EngineClient client = context.client()) {
-      client.change(
-          () -> {
-            JsonObject node = get(client, name);
-            JsonObject spec = Json.make(node, "Spec");
-            edit(spec, arguments);
-            post(client, node, spec);
-            return node;
-          });
-    }
+    client.change(
+        () -> {
+          JsonObject node = get(client, name);
+          JsonObject spec = Json.make(node, "Spec");
+          edit(spec, arguments);
+          post(client, node, spec);
+          return node;
+        });
     context.out().println(name);
     return ExitCode.SUCCESS;
   }
@@ -174,10 +171,9 @@ final class NodeCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node rm node-3", "skein node rm --force node-3")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.run(
+        .calls(
+            (context, arguments, client) ->
+                ForEachArgument.run(
                     context,
                     arguments.positional(),
                     name -> {
@@ -187,8 +183,6 @@ final class NodeCommands {
                       }
                       client.delete(query.toString());
                       context.out().println(name);
-                    });
-              }
-            });
+                    }));
   }
 }

@@ -2,7 +2,6 @@ package dev.skein.cli.command;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Human;
@@ -21,17 +20,14 @@ final class NodeInspection {
         .examples(
             "skein node inspect self --pretty",
             "skein node inspect --format '{{.Status.Addr}}' node-2")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
                     context,
                     arguments,
                     "node",
                     name -> NodeCommands.get(client, name),
-                    NodeInspection::pretty);
-              }
-            });
+                    NodeInspection::pretty));
   }
 
   static String pretty(JsonObject node) {

@@ -29,20 +29,19 @@ final class NodeListing {
             "skein node ls",
             "skein node ls --filter role=manager",
             "skein node ls --format '{{.Hostname}}: {{.Status}}'")
-        .does(NodeListing::run);
+        .calls(NodeListing::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     List<JsonObject> nodes = new ArrayList<>();
     String self = "";
-    try (EngineClient client = context.client()) {
-      for (JsonElement node :
-          client.list(Query.of("/nodes").filters(Filters.of(arguments)).toString())) {
-        nodes.add(node.getAsJsonObject());
-      }
-      if (!arguments.is("quiet") || arguments.has("format")) {
-        self = Json.text(client.object("/info"), "Swarm.NodeID");
-      }
+    for (JsonElement node :
+        client.list(Query.of("/nodes").filters(Filters.of(arguments)).toString())) {
+      nodes.add(node.getAsJsonObject());
+    }
+    if (!arguments.is("quiet") || arguments.has("format")) {
+      self = Json.text(client.object("/info"), "Swarm.NodeID");
     }
     // Not Comparator.comparing: the startup cache can't hold its lambda.
     nodes.sort(

@@ -39,17 +39,14 @@ final class NodeRoles {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node " + word + " node-2 node-3")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.run(
+        .calls(
+            (context, arguments, client) ->
+                ForEachArgument.run(
                     context,
                     role.equals("worker")
                         ? ownLast(client, arguments.positional())
                         : arguments.positional(),
-                    name -> change(context, client, name, role, arguments.is("detach")));
-              }
-            });
+                    name -> change(context, client, name, role, arguments.is("detach"))));
   }
 
   /// Puts the daemon's own node last: as a worker it can't demote the others.

@@ -14,7 +14,6 @@ final class PlacementFlags {
   private static final Flag GENERIC =
       Flag.list(
               "generic-resource",
-              (char) 0,
               "list",
               "What a task needs of a kind that nodes have, for example gpu=1")
           .reading(PlacementFlags::generic);
@@ -36,7 +35,7 @@ final class PlacementFlags {
   static List<Flag> update() {
     return List.of(
         GENERIC.named("generic-resource-add", "Add or change a generic resource"),
-        Flag.list("generic-resource-rm", (char) 0, "list", "Remove a generic resource by its kind"),
+        Flag.list("generic-resource-rm", "list", "Remove a generic resource by its kind"),
         strategy("Whether tasks go to the least or the most loaded nodes first"));
   }
 

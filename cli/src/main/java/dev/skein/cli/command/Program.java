@@ -20,9 +20,9 @@ public final class Program {
   static final List<Flag> GLOBAL =
       List.of(
           Flag.string("host", 'H', "string", "Daemon to talk to: unix:///PATH or tcp://HOST:PORT"),
-          Flag.string("tlscacert", (char) 0, "string", "Trust daemons signed by this authority"),
-          Flag.string("tlscert", (char) 0, "string", "TLS certificate of this client"),
-          Flag.string("tlskey", (char) 0, "string", "TLS key of this client"),
+          Flag.string("tlscacert", "string", "Trust daemons signed by this authority"),
+          Flag.string("tlscert", "string", "TLS certificate of this client"),
+          Flag.string("tlskey", "string", "TLS key of this client"),
           Flag.bool("version", 'v', "Print the client's version"));
 
   private static final Flag HELP = Flag.bool("help", 'h', "Print help");
@@ -64,11 +64,7 @@ public final class Program {
         asked.add("--help");
         return descend(root, asked, path);
       }
-      if (global.is("help") || rest.isEmpty()) {
-        context.out().print(Help.group(path, root, GLOBAL));
-        return ExitCode.SUCCESS;
-      }
-      return descend(root, rest, path);
+      return descend(root, global.is("help") ? List.of() : rest, path);
     } catch (UsageException e) {
       String command = String.join(" ", path);
       context.err().println(command + ": " + e.getMessage());
@@ -111,7 +107,8 @@ public final class Program {
       if (instead != null) {
         throw new UsageException("'" + word + "' is not a command. Use " + instead);
       }
-      String near = Suggestion.nearest(word, group.entries().stream().map(Entry::name).toList());
+      String near =
+          ArgumentParser.nearest(word, group.entries().stream().map(Entry::name).toList());
       throw new UsageException(
           (word.startsWith("-") ? "unknown flag: " + word : "'" + word + "' is not a command")
               + (near == null ? "" : ". Did you mean '" + near + "'?"));
@@ -128,26 +125,23 @@ public final class Program {
   private int run(Leaf leaf, List<String> words, List<String> path) throws IOException {
     List<Flag> flags = new ArrayList<>(leaf.flags());
     boolean ownLetter = flags.stream().anyMatch(flag -> flag.shorthand() == 'h');
-    flags.add(ownLetter ? Flag.bool("help", (char) 0, "Print help") : HELP);
+    flags.add(ownLetter ? Flag.bool("help", "Print help") : HELP);
     Arguments arguments = new ArgumentParser(flags, leaf.interspersed()).parse(words);
     if (arguments.is("help")) {
       context.out().print(Help.leaf(path, leaf));
       return ExitCode.SUCCESS;
     }
     int count = arguments.positional().size();
+    int max = leaf.argumentsMax();
     if (count < leaf.argumentsMin()) {
       throw new UsageException(
           "requires at least " + plural(leaf.argumentsMin()) + ". " + Help.usage(path, leaf));
     }
-    if (count > leaf.argumentsMax()) {
+    if (count > max) {
+      String limit = max == 0 ? "accepts no arguments" : "requires at most " + plural(max);
       throw new UsageException(
-          (leaf.argumentsMax() == 0
-                  ? "accepts no arguments"
-                  : "requires at most " + plural(leaf.argumentsMax()))
-              + ", \""
-              + arguments.argument(leaf.argumentsMax())
-              + "\" is too many. "
-              + Help.usage(path, leaf));
+          "%s, \"%s\" is too many. %s"
+              .formatted(limit, arguments.argument(max), Help.usage(path, leaf)));
     }
     return leaf.action().run(context, arguments);
   }

@@ -20,7 +20,7 @@ final class Rebalance {
   private static final String TABLE = "{{.Task}}\t{{.From}}\t{{.To}}";
 
   private static final Flag DRY_RUN =
-      Flag.bool("dry-run", (char) 0, "Show what would be moved, and move nothing");
+      Flag.bool("dry-run", "Show what would be moved, and move nothing");
   private static final Flag MAX_MOVES =
       Flag.of("max-moves", "uint", "Tasks that are on their way at once", Flag::readPositive)
           .byDefault("1");
@@ -55,7 +55,7 @@ final class Rebalance {
             DRY_RUN,
             MAX_MOVES,
             DETACH,
-            Flag.bool("stop", (char) 0, "Begin no further moves of what is under way"),
+            Flag.bool("stop", "Begin no further moves of what is under way"),
             Filters.FORMAT.byDefault("table"))
         .examples(
             "skein swarm rebalance --dry-run",
@@ -88,8 +88,8 @@ final class Rebalance {
             "Show which nodes could be emptied by packing their tasks onto others by what they"
                 + " reserve. With --apply these nodes are paused and their tasks moved.")
         .flags(
-            Flag.bool("dry-run", (char) 0, "Move nothing, as without --apply"),
-            Flag.bool("apply", (char) 0, "Pause the nodes and move their tasks"),
+            Flag.bool("dry-run", "Move nothing, as without --apply"),
+            Flag.bool("apply", "Pause the nodes and move their tasks"),
             MAX_MOVES,
             DETACH,
             Filters.FORMAT.byDefault("table"))

@@ -12,14 +12,12 @@ final class ScheduleFlags {
   private static final Flag SCHEDULE =
       Flag.string(
           "schedule",
-          (char) 0,
           "cron",
           "When a job runs: five cron fields, or six with the second first, or @daily and the"
               + " like");
   private static final Flag TIMEZONE =
       Flag.string(
           "schedule-timezone",
-          (char) 0,
           "zone",
           "Whose clock the schedule is by, for example Europe/Berlin; UTC by default");
   private static final Flag CONCURRENCY =
@@ -42,7 +40,7 @@ final class ScheduleFlags {
         SCHEDULE,
         TIMEZONE,
         CONCURRENCY,
-        Flag.bool("schedule-rm", (char) 0, "Remove the schedule; the job then runs when forced"));
+        Flag.bool("schedule-rm", "Remove the schedule; the job then runs when forced"));
   }
 
   /// Applies the options to a service's spec.

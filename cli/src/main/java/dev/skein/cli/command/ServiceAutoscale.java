@@ -68,7 +68,7 @@ final class ServiceAutoscale {
                     "How long more tasks must be needed before there are more",
                     GoDuration::parse)
                 .byDefault("0s"),
-            Flag.bool("off", (char) 0, "Leave the number of tasks as it is from now on"))
+            Flag.bool("off", "Leave the number of tasks as it is from now on"))
         .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples(

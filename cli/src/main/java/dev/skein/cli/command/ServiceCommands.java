@@ -2,7 +2,6 @@ package dev.skein.cli.command;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Entry;
@@ -48,14 +47,9 @@ final class ServiceCommands {
 
   /// A service by id or name; fails with a clear message if there is none.
   static JsonObject require(EngineClient client, String reference) throws IOException {
-    try {
-      return get(client, reference);
-    } catch (ApiException e) {
-      if (e.status() == 404) {
-        throw new FailureException("no such service: " + reference);
-      }
-      throw e;
-    }
+    return client
+        .find(Query.of("/services", reference).toString())
+        .orElseThrow(() -> new FailureException("no such service: " + reference));
   }
 
   /// Prints the warnings in the daemon's answer.
@@ -70,17 +64,14 @@ final class ServiceCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples("skein service rm web")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.run(
+        .calls(
+            (context, arguments, client) ->
+                ForEachArgument.run(
                     context,
                     arguments.positional(),
                     name -> {
                       client.delete(Query.of("/services", name).toString());
                       context.out().println(name);
-                    });
-              }
-            });
+                    }));
   }
 }

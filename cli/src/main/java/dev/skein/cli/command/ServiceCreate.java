@@ -36,22 +36,21 @@ final class ServiceCreate {
                 + " --schedule-timezone Europe/Berlin --process -- ./report.sh",
             "skein service create --constraint node.role==worker --limit-memory 256m --detach"
                 + " redis")
-        .does(ServiceCreate::run);
+        .calls(ServiceCreate::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     JsonObject spec = spec(context, arguments);
-    try (EngineClient client = context.client()) {
-      FileFlags.apply(spec, arguments, client);
-      JsonElement created = client.post("/services/create", spec);
-      ServiceCommands.warn(context, created);
-      String id = Json.text(created, "ID");
-      context.out().println(id);
-      context.out().flush();
-      return arguments.is("detach")
-          ? ExitCode.SUCCESS
-          : ServiceProgress.follow(context, client, id, arguments.is("quiet"));
-    }
+    FileFlags.apply(spec, arguments, client);
+    JsonElement created = client.post("/services/create", spec);
+    ServiceCommands.warn(context, created);
+    String id = Json.text(created, "ID");
+    context.out().println(id);
+    context.out().flush();
+    return arguments.is("detach")
+        ? ExitCode.SUCCESS
+        : ServiceProgress.follow(context, client, id, arguments.is("quiet"));
   }
 
   /// The spec from the options and arguments.

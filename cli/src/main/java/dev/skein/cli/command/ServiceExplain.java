@@ -2,7 +2,6 @@ package dev.skein.cli.command;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
@@ -24,10 +23,9 @@ final class ServiceExplain {
             "skein service explain web",
             "skein service explain web --format json",
             "skein service explain web --format '{{.AsDesired}}'")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
                     context,
                     arguments,
                     "service",
@@ -35,9 +33,7 @@ final class ServiceExplain {
                         client.object(
                             Query.of("/skein/v1/services", name).path("/explain").toString()),
                     ServiceExplain::words,
-                    true);
-              }
-            });
+                    true));
   }
 
   static String words(JsonObject explanation) {

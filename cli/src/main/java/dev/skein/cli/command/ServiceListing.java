@@ -30,16 +30,15 @@ final class ServiceListing {
             "skein service ls",
             "skein service ls --filter label=tier=front -q",
             "skein service ls --format 'table {{.Name}}\\t{{.Replicas}}'")
-        .does(ServiceListing::run);
+        .calls(ServiceListing::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     List<JsonObject> services = new ArrayList<>();
-    try (EngineClient client = context.client()) {
-      Query query = Query.of("/services").with("status", "true").filters(Filters.of(arguments));
-      for (JsonElement service : client.list(query.toString())) {
-        services.add(service.getAsJsonObject());
-      }
+    Query query = Query.of("/services").with("status", "true").filters(Filters.of(arguments));
+    for (JsonElement service : client.list(query.toString())) {
+      services.add(service.getAsJsonObject());
     }
     // Not Comparator.comparing: the startup cache can't hold its lambda.
     services.sort(

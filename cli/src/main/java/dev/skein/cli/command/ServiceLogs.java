@@ -29,13 +29,13 @@ final class ServiceLogs {
             "Show what the tasks of a service, or one task, have printed.")
         .flags(
             Flag.bool("follow", 'f', "Go on with what they print from now on"),
-            Flag.string("since", (char) 0, "string", "Show lines since then, for example 42m"),
+            Flag.string("since", "string", "Show lines since then, for example 42m"),
             Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
             Flag.bool("timestamps", 't', "Print when each line was written"),
-            Flag.bool("details", (char) 0, "Print the details that the log driver adds"),
-            Flag.bool("raw", (char) 0, "Print lines without the task that wrote them"),
-            Flag.bool("no-resolve", (char) 0, "Print ids rather than names"),
-            Flag.bool("no-task-ids", (char) 0, "Leave out the ids of tasks"),
+            Flag.bool("details", "Print the details that the log driver adds"),
+            Flag.bool("raw", "Print lines without the task that wrote them"),
+            Flag.bool("no-resolve", "Print ids rather than names"),
+            Flag.bool("no-task-ids", "Leave out the ids of tasks"),
             Filters.NO_TRUNC)
         .arguments(1, 1)
         .naming(Naming.SERVICES)

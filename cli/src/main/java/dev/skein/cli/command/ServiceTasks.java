@@ -1,7 +1,6 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.ExitCode;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
@@ -24,26 +23,22 @@ final class ServiceTasks {
         .examples(
             "skein service ps web",
             "skein service ps --no-trunc --filter desired-state=running web api")
-        .does(ServiceTasks::run);
+        .calls(ServiceTasks::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     List<String> missing = new ArrayList<>();
-    try (EngineClient client = context.client()) {
-      TaskListing listing = new TaskListing(context, client, arguments);
-      for (String name : arguments.positional()) {
-        try {
-          listing.require("service", Json.text(ServiceCommands.get(client, name), "ID"));
-        } catch (ApiException e) {
-          if (e.status() != 404) {
-            throw e;
-          }
-          missing.add("no such service: " + name);
-        }
+    TaskListing listing = new TaskListing(context, client, arguments);
+    for (String name : arguments.positional()) {
+      try {
+        listing.require("service", Json.text(ServiceCommands.require(client, name), "ID"));
+      } catch (FailureException e) {
+        missing.add(e.getMessage());
       }
-      if (missing.size() < arguments.positional().size()) {
-        listing.print();
-      }
+    }
+    if (missing.size() < arguments.positional().size()) {
+      listing.print();
     }
     missing.forEach(context.err()::println);
     return missing.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;

@@ -20,20 +20,15 @@ final class SwarmCommands {
   private static final Flag ADVERTISE =
       Flag.string(
           "advertise-addr",
-          (char) 0,
           "string",
           "Address that other nodes reach this one at (format: <ip|interface>[:port])");
   private static final Flag LISTEN =
       Flag.string(
-              "listen-addr",
-              (char) 0,
-              "node-addr",
-              "Address to listen at (format: <ip|interface>[:port])")
+              "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
           .byDefault("0.0.0.0:2377");
   private static final Flag POOL =
       Flag.list(
           "default-addr-pool",
-          (char) 0,
           "cidr",
           "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
   private static final Flag POOL_MASK =
@@ -76,15 +71,10 @@ final class SwarmCommands {
           "snapshot-interval", "uint", "Log entries between Raft snapshots", Flag::readUnsigned);
 
   private static final Flag AUTO_REBALANCE =
-      Flag.bool(
-          "auto-rebalance",
-          (char) 0,
-          "Spread tasks anew by itself when a node has joined or returned");
+      Flag.bool("auto-rebalance", "Spread tasks anew by itself when a node has joined or returned");
   static final Flag EPHEMERAL =
       Flag.bool(
-          "ephemeral",
-          (char) 0,
-          "Remove this worker by itself when it has been down for --ephemeral-after");
+          "ephemeral", "Remove this worker by itself when it has been down for --ephemeral-after");
   static final Flag EPHEMERAL_AFTER =
       Flag.of(
               "ephemeral-after",
@@ -142,7 +132,6 @@ final class SwarmCommands {
             DATA_PORT,
             Flag.bool(
                 "force-new-cluster",
-                (char) 0,
                 "Recover from a lost quorum: keep the state, with this node as the only manager"))
         .examples(
             "skein swarm init",
@@ -236,7 +225,7 @@ final class SwarmCommands {
     return Leaf.of(
             "[OPTIONS] HOST:PORT", "Join a swarm; the token says whether as manager or worker.")
         .flags(
-            Flag.string("token", (char) 0, "string", "Token of the swarm, from 'join-token'"),
+            Flag.string("token", "string", "Token of the swarm, from 'join-token'"),
             ADVERTISE,
             LISTEN,
             AVAILABILITY,
@@ -274,7 +263,7 @@ final class SwarmCommands {
   static Leaf joinToken() {
     return Leaf.of("[OPTIONS] (worker|manager)", "Show or change the token for joining.")
         .flags(
-            Flag.bool("rotate", (char) 0, "Make a new token; the old one is void"),
+            Flag.bool("rotate", "Make a new token; the old one is void"),
             Flag.bool("quiet", 'q', "Print only the token"))
         .arguments(1, 1)
         .words("worker", "manager")

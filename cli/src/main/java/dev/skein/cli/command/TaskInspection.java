@@ -1,6 +1,5 @@
 package dev.skein.cli.command;
 
-import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
@@ -27,16 +26,13 @@ final class TaskInspection {
         .examples(
             "skein task inspect 0znn1jhdq4zo",
             "skein task inspect --format '{{.Status.State}}: {{.Status.Err}}' 0znn1jhdq4zo")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
                     context,
                     arguments,
                     "task",
                     id -> client.object(Query.of("/tasks", id).toString()),
-                    task -> "");
-              }
-            });
+                    task -> ""));
   }
 }

@@ -22,7 +22,7 @@ final class TaskListing {
       List.of(
           Filters.FILTER,
           Filters.FORMAT.byDefault("table"),
-          Flag.bool("no-resolve", (char) 0, "Print ids rather than names"),
+          Flag.bool("no-resolve", "Print ids rather than names"),
           Filters.NO_TRUNC,
           Flag.bool("quiet", 'q', "Print only ids of tasks"));
 
@@ -88,14 +88,8 @@ final class TaskListing {
   private List<String> nodeIds(List<String> references) throws IOException {
     List<String> ids = new ArrayList<>();
     for (String reference : references) {
-      try {
-        ids.add(Json.text(NodeCommands.get(client, reference), "ID"));
-      } catch (ApiException unknown) {
-        if (unknown.status() != 404) {
-          throw unknown;
-        }
-        ids.add(reference);
-      }
+      var node = ApiException.unlessMissing(() -> NodeCommands.get(client, reference));
+      ids.add(node.map(found -> Json.text(found, "ID")).orElse(reference));
     }
     return ids;
   }

@@ -58,14 +58,13 @@ final class WhoamiCommand {
         .flags(
             Flag.of(
                 "port", "port", "Port to listen at; else $PORT, else 8080", WhoamiCommand::port),
-            Flag.string(
-                "address", (char) 0, "ip", "Address to listen at; else $SKEIN_ADDR, else 0.0.0.0"),
+            Flag.string("address", "ip", "Address to listen at; else $SKEIN_ADDR, else 0.0.0.0"),
             Flag.of(
                 "unhealthy-for",
                 "duration",
                 "How long it is not healthy after its start",
                 GoDuration::parse),
-            Flag.bool("udp", (char) 0, "Answer each UDP datagram with the task's name and itself"))
+            Flag.bool("udp", "Answer each UDP datagram with the task's name and itself"))
         .examples(
             "skein whoami --port 8080",
             "skein service create --name web --process --publish 8080 -- skein whoami",

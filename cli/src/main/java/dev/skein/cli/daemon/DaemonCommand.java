@@ -56,29 +56,25 @@ public final class DaemonCommand implements CommandProvider {
                 + " was. Stopping it leaves the node's tasks running; the next one takes them"
                 + " over.")
         .flags(
-            Flag.string(
-                "socket", (char) 0, "path", "Unix socket to serve; default as for -H, --host"),
+            Flag.string("socket", "path", "Unix socket to serve; default as for -H, --host"),
             Flag.string(
                 "data-root",
-                (char) 0,
                 "path",
                 "Where state is kept (default /var/lib/skein for root, else"
                     + " ~/.local/share/skein/node)"),
-            Flag.string("api-listen", (char) 0, "host:port", "Serve the API over TLS here as well"),
-            Flag.string("api-tlscacert", (char) 0, "file", "Authority of the API's clients"),
-            Flag.string("api-tlscert", (char) 0, "file", "The API's own certificate"),
-            Flag.string("api-tlskey", (char) 0, "file", "Key of the API's own certificate"),
-            Flag.string("hostname", (char) 0, "name", "Name of this node (default the machine's)"),
-            Flag.list("label", (char) 0, "key=value", "Engine label, for placement constraints"),
+            Flag.string("api-listen", "host:port", "Serve the API over TLS here as well"),
+            Flag.string("api-tlscacert", "file", "Authority of the API's clients"),
+            Flag.string("api-tlscert", "file", "The API's own certificate"),
+            Flag.string("api-tlskey", "file", "Key of the API's own certificate"),
+            Flag.string("hostname", "name", "Name of this node (default the machine's)"),
+            Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
                 "node-generic-resource",
-                (char) 0,
                 "kind=value",
                 "What the node has for services to reserve: a number (ssd=3), or one by its name"
                     + " (gpu=uuid-1)"),
             Flag.bool(
                 "force-new-cluster",
-                (char) 0,
                 "If this manager's log is damaged or not all there, go on with what is left of it,"
                     + " as the only manager"))
         .examples(

@@ -69,9 +69,8 @@ public final class DevCommands implements CommandProvider {
                 .byDefault(String.valueOf(WORKERS_DEFAULT)),
             Flag.bool(
                 "isolated",
-                (char) 0,
                 "Give each node a network and a disk of its own, for experiments (root)"),
-            Flag.bool("demo", (char) 0, "Create a service, call it through every node, scale it"))
+            Flag.bool("demo", "Create a service, call it through every node, scale it"))
         .examples(
             "skein dev up --demo",
             "skein dev up --managers 1 --workers 0",

@@ -5,6 +5,8 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.node.DaemonProcess;
 import dev.skein.node.DirectoryTree;
 import dev.skein.node.TaskLeftovers;
+import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -146,7 +148,7 @@ public record DevNode(String name, String address, Path directory) {
     var process = builder.start();
     // Replace the file atomically, as others may read it at any moment.
     var whole = directory.resolve("daemon.pid.new");
-    Files.writeString(whole, process.pid() + " " + startOf(process.toHandle()));
+    Files.writeString(whole, ProcessStamp.of(process.toHandle()));
     Files.move(whole, processFile(), StandardCopyOption.ATOMIC_MOVE);
     return process;
   }
@@ -164,22 +166,8 @@ public record DevNode(String name, String address, Path directory) {
 
   /// The daemon's process, if it runs: the one started here, or a later one for the same directory.
   public Optional<ProcessHandle> process() throws IOException {
-    var started = started();
+    var started = ProcessStamp.read(processFile()).filter(process -> !hasEnded(process));
     return started.isPresent() ? started : DaemonProcess.of(data());
-  }
-
-  private Optional<ProcessHandle> started() throws IOException {
-    if (!Files.exists(processFile())) {
-      return Optional.empty();
-    }
-    var words = Files.readString(processFile()).strip().split(" ", -1);
-    return ProcessHandle.of(Long.parseLong(words[0]))
-        .filter(process -> !hasEnded(process))
-        .filter(process -> startOf(process) == Long.parseLong(words[1]));
-  }
-
-  private static long startOf(ProcessHandle process) {
-    return process.info().startInstant().map(java.time.Instant::toEpochMilli).orElse(0L);
   }
 
   /// Sends a signal to the daemon and all its tasks' processes, as if to the whole machine.
@@ -236,11 +224,6 @@ public record DevNode(String name, String address, Path directory) {
 
   /// A process's state letter from `/proc/PID/stat`; `X` if it is gone.
   private static char stateOf(ProcessHandle process) {
-    try {
-      var text = Files.readString(Path.of("/proc", Long.toString(process.pid()), "stat"));
-      return text.charAt(text.lastIndexOf(')') + 2);
-    } catch (IOException e) {
-      return 'X'; // The process is gone.
-    }
+    return ProcFs.stat(process.pid()).map(ProcessStat::state).orElse('X');
   }
 }

@@ -1,5 +1,7 @@
 package dev.skein.cli.dev;
 
+import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -7,7 +9,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -18,10 +19,6 @@ import org.jspecify.annotations.Nullable;
 public final class TaskProcesses {
 
   private static final String STATUS = "status";
-
-  // Indexes of /proc/PID/stat's fields after the command's name.
-  private static final int SESSION = 3;
-  private static final int START = 19;
 
   private TaskProcesses() {}
 
@@ -98,37 +95,18 @@ public final class TaskProcesses {
     addIfSame(words[3], words[4], sessions);
   }
 
-  private static void addIfSame(String pid, String start, Set<Long> sessions) throws IOException {
-    var stat = stat(Path.of("/proc", pid));
-    if (stat.length > START && stat[START].equals(start)) {
-      sessions.add(Long.parseLong(stat[SESSION]));
+  private static void addIfSame(String pid, String start, Set<Long> sessions) {
+    if (pid.matches("[0-9]{1,9}")) {
+      ProcFs.stat(Long.parseLong(pid))
+          .filter(stat -> start.equals(Long.toString(stat.startTicks())))
+          .ifPresent(stat -> sessions.add(stat.session()));
     }
   }
 
   private static List<Long> inSessions(Set<Long> sessions) throws IOException {
-    var found = new ArrayList<Long>();
-    try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (var process : processes) {
-        var stat = stat(process);
-        if (stat.length > SESSION && sessions.contains(Long.parseLong(stat[SESSION]))) {
-          found.add(Long.parseLong(String.valueOf(process.getFileName())));
-        }
-      }
-    }
-    return found;
-  }
-
-  private static String[] stat(Path process) throws IOException {
-    try {
-      var text = Files.readString(process.resolve("stat"));
-      return text.substring(text.lastIndexOf(')') + 2).split(" ", -1);
-    } catch (NoSuchFileException e) {
-      return new String[0];
-    } catch (IOException e) {
-      if (String.valueOf(e.getMessage()).contains("No such process")) {
-        return new String[0];
-      }
-      throw e;
-    }
+    return ProcFs.processes().stream()
+        .filter(stat -> sessions.contains(stat.session()))
+        .map(ProcessStat::pid)
+        .toList();
   }
 }

@@ -1,5 +1,7 @@
 package dev.skein.cli.format;
 
+import java.math.BigDecimal;
+import java.math.MathContext;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -89,26 +91,8 @@ public final class Human {
       value /= 1024;
       unit++;
     }
-    return decimal(value) + BINARY_UNITS[unit];
-  }
-
-  private static String decimal(double value) {
-    int decimals = value >= 1000 ? 0 : value >= 100 ? 1 : value >= 10 ? 2 : 3;
-    String text =
-        new java.math.BigDecimal(value)
-            .setScale(decimals, java.math.RoundingMode.HALF_UP)
-            .toPlainString();
-    if (text.indexOf('.') < 0) {
-      return text;
-    }
-    int end = text.length();
-    while (text.charAt(end - 1) == '0') {
-      end--;
-    }
-    if (text.charAt(end - 1) == '.') {
-      end--;
-    }
-    return text.substring(0, end);
+    return new BigDecimal(value, new MathContext(4)).stripTrailingZeros().toPlainString()
+        + BINARY_UNITS[unit];
   }
 
   /// Capitalizes a word, as for states in tables.

@@ -7,14 +7,16 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
+import com.google.gson.stream.JsonWriter;
 import com.google.gson.stream.MalformedJsonException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.StringReader;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
 import java.math.BigDecimal;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -177,112 +179,53 @@ public final class Json {
 
   /// The value on one line.
   public static String write(JsonElement value) {
-    StringBuilder out = new StringBuilder(256);
-    write(value, out, null, 0);
-    return out.toString();
+    return write(value, "");
   }
 
   /// The value on several lines, indented by four spaces per level.
   public static String writeIndented(JsonElement value) {
-    StringBuilder out = new StringBuilder(1024);
-    write(value, out, INDENT, 0);
-    return out.toString();
+    return write(value, INDENT);
   }
 
-  private static void write(
-      JsonElement value, StringBuilder out, @Nullable String indent, int depth) {
-    if (value.isJsonObject()) {
-      char separator = '{';
-      for (Map.Entry<String, JsonElement> entry : value.getAsJsonObject().entrySet()) {
-        out.append(separator);
-        separator = ',';
-        newLine(out, indent, depth + 1);
-        quote(entry.getKey(), out);
-        out.append(indent == null ? ":" : ": ");
-        write(entry.getValue(), out, indent, depth + 1);
+  private static String write(JsonElement value, String indent) {
+    StringWriter text = new StringWriter();
+    try (JsonWriter out = new JsonWriter(text)) {
+      out.setIndent(indent);
+      write(value, out);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return text.toString();
+  }
+
+  private static void write(JsonElement value, JsonWriter out) throws IOException {
+    if (value instanceof JsonObject object) {
+      out.beginObject();
+      for (var member : object.entrySet()) {
+        write(member.getValue(), out.name(member.getKey()));
       }
-      if (separator == '{') {
-        out.append('{');
-      } else {
-        newLine(out, indent, depth);
+      out.endObject();
+    } else if (value instanceof JsonArray array) {
+      out.beginArray();
+      for (JsonElement element : array) {
+        write(element, out);
       }
-      out.append('}');
-    } else if (value.isJsonArray()) {
-      char separator = '[';
-      for (JsonElement element : value.getAsJsonArray()) {
-        out.append(separator);
-        separator = ',';
-        newLine(out, indent, depth + 1);
-        write(element, out, indent, depth + 1);
-      }
-      if (separator == '[') {
-        out.append('[');
-      } else {
-        newLine(out, indent, depth);
-      }
-      out.append(']');
-    } else if (value.isJsonNull()) {
-      out.append("null");
-    } else if (value.getAsJsonPrimitive().isString()) {
-      quote(value.getAsString(), out);
+      out.endArray();
+    } else if (value instanceof JsonPrimitive text && text.isString()) {
+      out.value(text.getAsString());
     } else {
-      out.append(value.getAsString());
+      out.jsonValue(value.isJsonNull() ? "null" : value.getAsString());
     }
-  }
-
-  private static void newLine(StringBuilder out, @Nullable String indent, int depth) {
-    if (indent != null) {
-      out.append('\n');
-      out.repeat(indent, depth);
-    }
-  }
-
-  private static void quote(String text, StringBuilder out) {
-    out.append('"');
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      switch (c) {
-        case '"' -> out.append("\\\"");
-        case '\\' -> out.append("\\\\");
-        case '\n' -> out.append("\\n");
-        case '\r' -> out.append("\\r");
-        case '\t' -> out.append("\\t");
-        default -> {
-          if (c < 0x20 || c == 0x7f || c == 0x2028 || c == 0x2029) {
-            out.append("\\u00");
-            if (c > 0xff) {
-              out.setLength(out.length() - 2);
-              out.append(Integer.toHexString(c));
-            } else {
-              out.append(Character.forDigit(c >> 4, 16)).append(Character.forDigit(c & 15, 16));
-            }
-          } else {
-            out.append(c);
-          }
-        }
-      }
-    }
-    out.append('"');
   }
 
   /// The value at a path of member names (`Spec.Mode.Global`); null if any of them is absent or
   /// null.
   public static @Nullable JsonElement at(@Nullable JsonElement root, String path) {
     JsonElement current = root;
-    int from = 0;
-    while (current != null && from <= path.length()) {
-      int dot = path.indexOf('.', from);
-      int to = dot < 0 ? path.length() : dot;
-      if (!current.isJsonObject()) {
-        return null;
-      }
-      current = current.getAsJsonObject().get(path.substring(from, to));
-      if (current == null || current.isJsonNull()) {
-        return null;
-      }
-      from = to + 1;
+    for (String name : path.split("\\.", -1)) {
+      current = current instanceof JsonObject object ? object.get(name) : null;
     }
-    return current;
+    return current instanceof JsonNull ? null : current;
   }
 
   /// The text or number at a path, as text; empty if there is none.
@@ -293,32 +236,24 @@ public final class Json {
 
   /// The number at a path, or `fallback` if there is none.
   public static long number(@Nullable JsonElement root, String path, long fallback) {
-    JsonElement found = at(root, path);
-    if (found == null || !found.isJsonPrimitive() || !found.getAsJsonPrimitive().isNumber()) {
-      return fallback;
-    }
-    return found.getAsLong();
+    return at(root, path) instanceof JsonPrimitive found && found.isNumber()
+        ? found.getAsLong()
+        : fallback;
   }
 
   /// Whether the value at a path is true.
   public static boolean flag(@Nullable JsonElement root, String path) {
-    JsonElement found = at(root, path);
-    return found != null
-        && found.isJsonPrimitive()
-        && found.getAsJsonPrimitive().isBoolean()
-        && found.getAsBoolean();
+    return new JsonPrimitive(true).equals(at(root, path));
   }
 
   /// The array at a path, or a new empty one outside the tree.
   public static JsonArray array(@Nullable JsonElement root, String path) {
-    JsonElement found = at(root, path);
-    return found != null && found.isJsonArray() ? found.getAsJsonArray() : new JsonArray();
+    return at(root, path) instanceof JsonArray found ? found : new JsonArray();
   }
 
   /// The object at a path, or a new empty one outside the tree.
   public static JsonObject object(@Nullable JsonElement root, String path) {
-    JsonElement found = at(root, path);
-    return found != null && found.isJsonObject() ? found.getAsJsonObject() : new JsonObject();
+    return at(root, path) instanceof JsonObject found ? found : new JsonObject();
   }
 
   /// The object at a path, created with its parents where absent.

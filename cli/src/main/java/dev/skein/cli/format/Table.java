@@ -16,7 +16,7 @@ public final class Table {
     List<String[]> rows = new ArrayList<>(lines.size());
     int columns = 0;
     for (String line : lines) {
-      String[] cells = split(line);
+      String[] cells = line.split("\t", -1);
       rows.add(cells);
       columns = Math.max(columns, cells.length);
     }
@@ -41,16 +41,5 @@ public final class Table {
 
   private static int width(String cell) {
     return cell.codePointCount(0, cell.length());
-  }
-
-  private static String[] split(String line) {
-    List<String> cells = new ArrayList<>();
-    int from = 0;
-    for (int tab = line.indexOf('\t'); tab >= 0; tab = line.indexOf('\t', from)) {
-      cells.add(line.substring(from, tab));
-      from = tab + 1;
-    }
-    cells.add(line.substring(from));
-    return cells.toArray(String[]::new);
   }
 }

@@ -1,12 +1,15 @@
 package dev.skein.cli.value;
 
 import java.math.BigDecimal;
+import java.util.regex.Pattern;
 
 /// Durations in Go's format: `1m30s`, `500ms`, `1.5h`.
 public final class GoDuration {
   private static final long MICRO = 1_000L;
   private static final long MILLI = 1_000_000L;
   private static final long SECOND = 1_000_000_000L;
+
+  private static final Pattern PART = Pattern.compile("(?!\\z)([0-9.]*)([^0-9.]*)");
 
   private GoDuration() {}
 
@@ -25,20 +28,9 @@ public final class GoDuration {
       throw new IllegalArgumentException("invalid duration \"\": use for example 1m30s or 500ms");
     }
     BigDecimal nanos = BigDecimal.ZERO;
-    int at = 0;
-    while (at < text.length()) {
-      int number = at;
-      while (at < text.length() && (isDigit(text.charAt(at)) || text.charAt(at) == '.')) {
-        at++;
-      }
-      int unit = at;
-      while (at < text.length() && !isDigit(text.charAt(at)) && text.charAt(at) != '.') {
-        at++;
-      }
-      nanos =
-          nanos.add(
-              amount(text.substring(number, unit), text)
-                  .multiply(BigDecimal.valueOf(unit(text.substring(unit, at), text))));
+    for (var part = PART.matcher(text); part.find(); ) {
+      BigDecimal amount = amount(part.group(1), text);
+      nanos = nanos.add(amount.multiply(BigDecimal.valueOf(unit(part.group(2), text))));
     }
     try {
       return nanos.toBigInteger().longValueExact();
@@ -75,10 +67,6 @@ public final class GoDuration {
                   + text
                   + "\": one of ns, us, ms, s, m, h");
     };
-  }
-
-  private static boolean isDigit(char c) {
-    return c >= '0' && c <= '9';
   }
 
   /// The duration in Go's format.

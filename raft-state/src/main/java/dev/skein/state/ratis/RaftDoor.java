@@ -114,20 +114,22 @@ final class RaftDoor implements AutoCloseable {
       try {
         var shown = (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
         if (!doorman.welcome(place, shown.getSubjectX500Principal().getName())) {
-          hangUp(connection);
+          disconnect(connection);
         }
       } catch (SSLPeerUnverifiedException stranger) {
         var _ = closeAfter(Doorman.VISIT, connection);
       }
     }
 
-    private static void hangUp(Channel connection) {
+    private static void disconnect(Channel connection) {
       var _ = connection.close();
     }
 
     private static Future<?> closeAfter(Duration time, Channel connection) {
       var timer =
-          connection.eventLoop().schedule(() -> hangUp(connection), time.toMillis(), MILLISECONDS);
+          connection
+              .eventLoop()
+              .schedule(() -> disconnect(connection), time.toMillis(), MILLISECONDS);
       var _ = connection.closeFuture().addListener(ended -> timer.cancel(false));
       return timer;
     }

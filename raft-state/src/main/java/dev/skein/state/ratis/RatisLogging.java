@@ -28,10 +28,4 @@ public final class RatisLogging {
     QUIET.forEach(logger -> logger.setLevel(Level.SEVERE));
     LIFE_CYCLE.setLevel(Level.OFF);
   }
-
-  /// Lets Ratis log from the given level on, to look for a fault.
-  public static void verbose(Level level) {
-    QUIET.forEach(logger -> logger.setLevel(level));
-    LIFE_CYCLE.setLevel(level);
-  }
 }

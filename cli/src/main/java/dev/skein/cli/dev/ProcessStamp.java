@@ -1,0 +1,37 @@
+package dev.skein.cli.dev;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Optional;
+
+/// Names a process in a file as `PID START`, which a later process with that id does not match.
+public final class ProcessStamp {
+  private ProcessStamp() {}
+
+  /// The stamp of a running process.
+  public static String of(ProcessHandle process) {
+    return process.pid()
+        + " "
+        + process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
+  }
+
+  /// The process with this stamp, if it still exists.
+  public static Optional<ProcessHandle> find(String stamp) {
+    var words = stamp.split(" ", -1);
+    return words.length == 2
+        ? ProcessHandle.of(Long.parseLong(words[0])).filter(process -> of(process).equals(stamp))
+        : Optional.empty();
+  }
+
+  /// The process whose stamp is in a file, if both exist.
+  public static Optional<ProcessHandle> read(Path file) throws IOException {
+    try {
+      return find(Files.readString(file).strip());
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+}

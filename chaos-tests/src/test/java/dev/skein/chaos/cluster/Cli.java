@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.value.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -92,5 +93,13 @@ public final class Cli {
       LockSupport.parkNanos(Math.min(nanos, left));
       return left <= 0;
     }
+  }
+
+  /// Splits a command line as a shell does. Each word `?` takes the next value.
+  public static String[] words(String line, String... values) {
+    var next = List.of(values).iterator();
+    return CommandWords.split(line).stream()
+        .map(word -> word.equals("?") ? next.next() : word)
+        .toArray(String[]::new);
   }
 }

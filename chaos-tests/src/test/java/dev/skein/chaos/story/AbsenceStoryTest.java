@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -33,18 +34,12 @@ final class AbsenceStoryTest {
     workerToken = m1.cli().ok("swarm", "join-token", "-q", "worker");
     m1.cli()
         .ok(
-            "service",
-            "create",
-            "--name",
-            SERVICE,
-            "--replicas",
-            "4",
-            "--restart-delay",
-            "0s",
-            "--process",
-            "--",
-            "sleep",
-            "1000000");
+            words(
+                """
+                service create --name ? --replicas 4 --restart-delay 0s --process
+                  -- sleep 1000000
+                """,
+                SERVICE));
     for (var node : CLUSTER.nodes()) {
       node.killAll();
     }

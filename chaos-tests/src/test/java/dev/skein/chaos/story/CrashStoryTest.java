@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -56,20 +57,12 @@ final class CrashStoryTest {
   void theLeaderIsKilledDuringAScaleWhileWritesAreInFlight() throws Exception {
     m1.cli()
         .ok(
-            "service",
-            "create",
-            "--name",
-            SERVICE,
-            "--replicas",
-            "2",
-            "--restart-delay",
-            "0s",
-            "--stop-grace-period",
-            "1s",
-            "--process",
-            "--",
-            "sleep",
-            "100000");
+            words(
+                """
+                service create --name ? --replicas 2 --restart-delay 0s --stop-grace-period 1s
+                  --process -- sleep 100000
+                """,
+                SERVICE));
     var leader = CLUSTER.leader();
     var others = managers.stream().filter(manager -> manager != leader).toList();
     try (var writers = Writers.start(4, managers)) {

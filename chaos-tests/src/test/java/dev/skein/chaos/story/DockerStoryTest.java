@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -74,11 +75,7 @@ final class DockerStoryTest {
     docker.ok("node", "update", "--label-add", "disk=ssd", "--availability", "pause", "n2");
     assertThat(
             docker.ok(
-                "node",
-                "inspect",
-                "n2",
-                "--format",
-                "{{.Spec.Labels.disk}} {{.Spec.Availability}}"))
+                words("node inspect n2 --format '{{.Spec.Labels.disk}} {{.Spec.Availability}}'")))
         .isEqualTo("ssd pause");
     docker.ok("node", "update", "--availability", "active", "n2");
     assertThat(docker.ok("node", "inspect", "--pretty", "n2")).contains("Hostname:", "disk=ssd");
@@ -92,30 +89,16 @@ final class DockerStoryTest {
   @Order(4)
   void aServiceLivesItsLife() throws Exception {
     docker.ok(
-        "service",
-        "create",
-        "--name",
-        "web",
-        "--replicas",
-        "2",
-        "--publish",
-        "8080:80",
-        "--update-monitor",
-        "1s",
-        "--restart-delay",
-        "0s",
-        "skein/process",
-        "skein",
-        "whoami");
+        words(
+            """
+            service create --name web --replicas 2 --publish 8080:80 --update-monitor 1s
+              --restart-delay 0s skein/process skein whoami
+            """));
     assertThat(docker.ok("service", "ls", "--format", "{{.Name}} {{.Mode}} {{.Replicas}}"))
         .isEqualTo("web replicated 2/2");
     assertThat(
             docker.ok(
-                "service",
-                "ps",
-                "web",
-                "--format",
-                "{{.Name}} {{.DesiredState}} {{.CurrentState}}"))
+                words("service ps web --format '{{.Name}} {{.DesiredState}} {{.CurrentState}}'")))
         .contains("web.1 Running Running", "web.2 Running Running");
     assertThat(docker.ok("node", "ps", "n2", "--format", "{{.Name}}")).startsWith("web.");
     for (var node : CLUSTER.nodes()) {
@@ -142,11 +125,7 @@ final class DockerStoryTest {
     docker.ok("service", "update", "--env-add", "COLOUR=green", "web");
     assertThat(
             docker.ok(
-                "service",
-                "inspect",
-                "web",
-                "--format",
-                "{{.Spec.TaskTemplate.ContainerSpec.Env}}"))
+                words("service inspect web --format {{.Spec.TaskTemplate.ContainerSpec.Env}}")))
         .isEqualTo("[COLOUR=green]");
     assertThat(docker.ok("service", "inspect", "--pretty", "web"))
         .contains("Replicas:", "COLOUR=green");
@@ -169,15 +148,14 @@ final class DockerStoryTest {
 
   private String events(String filter) throws Exception {
     return docker.ok(
-        "events",
-        "--since",
-        Long.toString(LONG_AGO.getEpochSecond()),
-        "--until",
-        Long.toString(Instant.now().getEpochSecond()),
-        "--filter",
-        filter,
-        "--format",
-        "{{.Action}} {{.Actor.Attributes.name}}");
+        words(
+            """
+            events --since ? --until ? --filter ?
+              --format '{{.Action}} {{.Actor.Attributes.name}}'
+            """,
+            Long.toString(LONG_AGO.getEpochSecond()),
+            Long.toString(Instant.now().getEpochSecond()),
+            filter));
   }
 
   @Test
@@ -185,20 +163,11 @@ final class DockerStoryTest {
   void jobsRunToTheirEnd() throws Exception {
     // Not detached: the client follows the job until all of its tasks have completed.
     docker.ok(
-        "service",
-        "create",
-        "--name",
-        "sums",
-        "--label",
-        "team=numbers",
-        "--mode",
-        "replicated-job",
-        "--replicas",
-        "3",
-        "--max-concurrent",
-        "2",
-        "skein/process",
-        "true");
+        words(
+            """
+            service create --name sums --label team=numbers --mode replicated-job --replicas 3
+              --max-concurrent 2 skein/process true
+            """));
     assertThat(docker.ok("service", "ls", "--format", "{{.Name}} {{.Mode}} {{.Replicas}}"))
         .isEqualTo("sums replicated job 0/2 (3/3 completed)");
     assertThat(states("sums"))
@@ -206,15 +175,7 @@ final class DockerStoryTest {
             "sums.1 Complete Complete", "sums.2 Complete Complete", "sums.3 Complete Complete");
     assertThat(docker.ok("service", "inspect", "sums", "--format", "{{json .Spec.Mode}}"))
         .isEqualTo("{\"ReplicatedJob\":{\"MaxConcurrent\":2,\"TotalCompletions\":3}}");
-    docker.ok(
-        "service",
-        "create",
-        "--name",
-        "everywhere",
-        "--mode",
-        "global-job",
-        "skein/process",
-        "true");
+    docker.ok(words("service create --name everywhere --mode global-job skein/process true"));
     assertThat(states("everywhere"))
         .hasSize(2)
         .allMatch(line -> line.endsWith("Complete Complete"));
@@ -230,11 +191,9 @@ final class DockerStoryTest {
   private List<String> states(String service) throws Exception {
     return docker
         .ok(
-            "service",
-            "ps",
-            service,
-            "--format",
-            "{{.Name}} {{.DesiredState}} {{slice .CurrentState 0 8}}")
+            words(
+                "service ps ? --format '{{.Name}} {{.DesiredState}} {{slice .CurrentState 0 8}}'",
+                service))
         .lines()
         .toList();
   }
@@ -243,25 +202,12 @@ final class DockerStoryTest {
   @Order(7)
   void aHealthCheckDecidesWhatRuns() throws Exception {
     docker.ok(
-        "service",
-        "create",
-        "--name",
-        "checked",
-        "--health-cmd",
-        "test ! -e sick",
-        "--health-interval",
-        "500ms",
-        "--health-retries",
-        "2",
-        "--restart-delay",
-        "0s",
-        "--update-monitor",
-        "1s",
-        "--update-failure-action",
-        "rollback",
-        "skein/process",
-        "sleep",
-        "9999");
+        words(
+            """
+            service create --name checked --health-cmd 'test ! -e sick' --health-interval 500ms
+              --health-retries 2 --restart-delay 0s --update-monitor 1s
+              --update-failure-action rollback skein/process sleep 9999
+            """));
     assertThat(docker.ok("service", "inspect", "--pretty", "checked"))
         .contains("Test = CMD-SHELL", "Test = test ! -e sick", "Interval = 500ms", "Retries = 2");
     // The exit code depends on what the client sees first: the end of the rollback, which it calls

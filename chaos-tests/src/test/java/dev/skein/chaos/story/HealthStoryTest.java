@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -34,35 +35,15 @@ final class HealthStoryTest {
   @Order(1)
   void noRequestReachesATaskBeforeItIsHealthy() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--detach",
-        "--name",
-        "web",
-        "--process",
-        "--replicas",
-        "2",
-        "--publish",
-        WEB + ":80",
-        "--env",
-        "WHERE={{.Node.Hostname}}/{{.Task.Slot}}",
-        "--health-http",
-        "80/health",
-        "--health-interval",
-        "300ms",
-        "--health-retries",
-        "2",
-        "--health-start-period",
-        "60s",
-        "--health-start-interval",
-        "200ms",
-        "--restart-delay",
-        "0s",
-        "--",
-        "skein",
-        "whoami",
-        "--unhealthy-for",
-        "15s");
+        words(
+            """
+            service create --detach --name web --process --replicas 2 --publish ?
+              --env WHERE={{.Node.Hostname}}/{{.Task.Slot}} --health-http 80/health
+              --health-interval 300ms --health-retries 2 --health-start-period 60s
+              --health-start-interval 200ms --restart-delay 0s -- skein whoami
+              --unhealthy-for 15s
+            """,
+            WEB + ":80"));
     Await.until(
         "the explanation says what the probes hear",
         SOON,
@@ -146,48 +127,25 @@ final class HealthStoryTest {
   @Order(4)
   void aCommandIsProbedInTheTasksOwnContextAndOneThatHangsFails() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--name",
-        "colours",
-        "--process",
-        "--env",
-        "COLOUR=green-{{.Task.Slot}}",
-        "--health-cmd",
-        "test \"$COLOUR\" = green-1 && touch probed",
-        "--health-interval",
-        "200ms",
-        "--",
-        "sh",
-        "-c",
-        "while [ ! -e probed ]; do sleep 0.1; done; echo seen; exec sleep 100000");
+        words(
+            """
+            service create --name colours --process --env COLOUR=green-{{.Task.Slot}}
+              --health-cmd ? --health-interval 200ms -- sh -c ?
+            """,
+            "test \"$COLOUR\" = green-1 && touch probed",
+            "while [ ! -e probed ]; do sleep 0.1; done; echo seen; exec sleep 100000"));
     Await.until(
         "the task sees what the probe did",
         SOON,
         () -> assertThat(cli.ok("service", "logs", "colours")).contains("seen"));
     cli.ok(
-        "service",
-        "create",
-        "--detach",
-        "--name",
-        "hangs",
-        "--process",
-        "--health-cmd",
-        "echo waiting; sleep 1000",
-        "--health-interval",
-        "200ms",
-        "--health-timeout",
-        "300ms",
-        "--health-retries",
-        "2",
-        "--restart-delay",
-        "100ms",
-        "--restart-backoff",
-        "1h",
-        "--",
-        "sh",
-        "-c",
-        "exec sleep 100000");
+        words(
+            """
+            service create --detach --name hangs --process
+              --health-cmd 'echo waiting; sleep 1000' --health-interval 200ms
+              --health-timeout 300ms --health-retries 2 --restart-delay 100ms
+              --restart-backoff 1h -- sh -c 'exec sleep 100000'
+            """));
     Await.until(
         "it fails again and again, after longer and longer pauses",
         SOON,

@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -86,15 +87,11 @@ final class KeptConnectionStoryTest {
         () ->
             cli()
                 .ok(
-                    "service",
-                    "update",
-                    "--update-order",
-                    "stop-first",
-                    "--update-parallelism",
-                    "2",
-                    "--env-add",
-                    "COLOUR=blue",
-                    "web"));
+                    words(
+                        """
+                        service update --update-order stop-first --update-parallelism 2
+                          --env-add COLOUR=blue web
+                        """)));
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -106,27 +107,12 @@ final class LeaderChangeStoryTest {
     create("web", REPLICAS, "--publish", "80", "--update-order", "start-first");
     cli()
         .ok(
-            "service",
-            "autoscale",
-            "--min",
-            "0",
-            "--max",
-            "2",
-            "--target-connections",
-            "5",
-            "--scale-down-delay",
-            "1s",
-            "idle");
-    assertThat(
-            cli()
-                .ok(
-                    "service",
-                    "update",
-                    "--update-canary",
-                    "1",
-                    "--env-add",
-                    "COLOUR=blue",
-                    "canary"))
+            words(
+                """
+                service autoscale --min 0 --max 2 --target-connections 5
+                  --scale-down-delay 1s idle
+                """));
+    assertThat(cli().ok(words("service update --update-canary 1 --env-add COLOUR=blue canary")))
         .contains("1 of 3 replicas run the new version");
     assertThat(cli().fails("service", "update", "paused", "--", "sh", "-c", "exit 7"))
         .contains("service update paused");

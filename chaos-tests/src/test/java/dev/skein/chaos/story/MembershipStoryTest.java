@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -56,14 +57,10 @@ final class MembershipStoryTest {
     var said =
         n1.cli()
             .ok(
-                "swarm",
-                "init",
-                "--advertise-addr",
-                n1.rpc(),
-                "--listen-addr",
-                n1.rpc(),
-                "--dispatcher-heartbeat",
-                "3s");
+                words(
+                    "swarm init --advertise-addr ? --listen-addr ? --dispatcher-heartbeat 3s",
+                    n1.rpc(),
+                    n1.rpc()));
     assertThat(said)
         .startsWith("Swarm initialized: current node (")
         .contains("skein swarm join --token SWMTKN-1-", n1.rpc());

@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -43,26 +44,14 @@ final class RolloutStoryTest {
   @Order(1)
   void aStartFirstRollingUpdateDropsNoRequest() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--name",
-        "web",
-        "--replicas",
-        "" + REPLICAS,
-        "--publish",
-        WEB + ":80",
-        "--update-order",
-        "start-first",
-        "--update-monitor",
-        "500ms",
-        "--rollback-monitor",
-        "500ms",
-        "--restart-delay",
-        "0s",
-        "--process",
-        "--",
-        "skein",
-        "whoami");
+        words(
+            """
+            service create --name web --replicas ? --publish ? --update-order start-first
+              --update-monitor 500ms --rollback-monitor 500ms --restart-delay 0s --process
+              -- skein whoami
+            """,
+            "" + REPLICAS,
+            WEB + ":80"));
     var before = running();
     try (var load = HttpLoad.start(CLIENTS, CLUSTER.nodes(), WEB)) {
       load.awaitMore(100, SOON);
@@ -124,12 +113,7 @@ final class RolloutStoryTest {
     assertThat(cli.ok("service", "rollback", "web")).contains("converged");
     assertThat(updateState()).isEqualTo("rollback_completed");
     assertThat(
-            cli.ok(
-                "service",
-                "inspect",
-                "web",
-                "--format",
-                "{{.Spec.TaskTemplate.ContainerSpec.Env}}"))
+            cli.ok(words("service inspect web --format {{.Spec.TaskTemplate.ContainerSpec.Env}}")))
         .contains("green");
     assertThat(cli.fails("service", "rollback", "web")).contains("nothing to roll back to");
   }
@@ -150,15 +134,7 @@ final class RolloutStoryTest {
   void aFailedUpdateGoesBackByItselfWhereThatIsItsFailureAction() throws Exception {
     assertThat(
             cli.fails(
-                "service",
-                "update",
-                "--update-failure-action",
-                "rollback",
-                "web",
-                "--",
-                "sh",
-                "-c",
-                "exit 7"))
+                words("service update --update-failure-action rollback web -- sh -c 'exit 7'")))
         .contains("service rolled back");
     assertThat(updateState()).isEqualTo("rollback_completed");
     assertThat(running()).hasSize(REPLICAS);
@@ -170,21 +146,11 @@ final class RolloutStoryTest {
   void aJobRunsUntilItsTasksHaveCompletedAndAgainWhenForced() throws Exception {
     assertThat(
             cli.ok(
-                "service",
-                "create",
-                "--name",
-                "sums",
-                "--mode",
-                "replicated-job",
-                "--replicas",
-                "4",
-                "--max-concurrent",
-                "2",
-                "--process",
-                "--",
-                "sh",
-                "-c",
-                "sleep 0.2"))
+                words(
+                    """
+                    service create --name sums --mode replicated-job --replicas 4
+                      --max-concurrent 2 --process -- sh -c 'sleep 0.2'
+                    """)))
         .contains("job progress: 4 out of 4 complete", "job complete");
     assertThat(cli.ok("service", "ls", "--format", "{{.Mode}}, {{.Replicas}}"))
         .isEqualTo("replicated job, 0/2 (4/4 completed)");
@@ -193,51 +159,25 @@ final class RolloutStoryTest {
             cli.ok("service", "inspect", "sums", "--format", "{{.JobStatus.JobIteration.Index}}"))
         .isEqualTo("1");
     assertThat(
-            cli.ok(
-                "service",
-                "create",
-                "--name",
-                "everywhere",
-                "--mode",
-                "global-job",
-                "--process",
-                "--",
-                "true"))
+            cli.ok(words("service create --name everywhere --mode global-job --process -- true")))
         .contains("job complete");
     assertThat(
-            cli.ok(
-                "service",
-                "ls",
-                "--filter",
-                "mode=global-job",
-                "--format",
-                "{{.Name}} {{.Replicas}}"))
+            cli.ok(words("service ls --filter mode=global-job --format '{{.Name}} {{.Replicas}}'")))
         .isEqualTo("everywhere 0/0 (4/4 completed)");
     assertThat(
             cli.fails(
-                "service",
-                "create",
-                "--mode",
-                "replicated-job",
-                "--update-parallelism",
-                "2",
-                "--process",
-                "--",
-                "true"))
+                words(
+                    """
+                    service create --mode replicated-job --update-parallelism 2 --process -- true
+                    """)))
         .contains("not supported for jobs");
     assertThat(
             cli.fails(
-                "service",
-                "create",
-                "--mode",
-                "replicated-job",
-                "--restart-condition",
-                "none",
-                "--process",
-                "--",
-                "sh",
-                "-c",
-                "exit 7"))
+                words(
+                    """
+                    service create --mode replicated-job --restart-condition none --process
+                      -- sh -c 'exit 7'
+                    """)))
         .contains("job failed: 1 of 1 tasks did not complete", "exit (7)");
   }
 
@@ -246,17 +186,11 @@ final class RolloutStoryTest {
   void aScheduledJobRunsByItselfAgainAndAgain() throws Exception {
     assertThat(
             cli.ok(
-                "service",
-                "create",
-                "--name",
-                "ticks",
-                "--mode",
-                "replicated-job",
-                "--schedule",
-                "*/2 * * * * *",
-                "--process",
-                "--",
-                "true"))
+                words(
+                    """
+                    service create --name ticks --mode replicated-job --schedule '*/2 * * * * *'
+                      --process -- true
+                    """)))
         .contains("job scheduled: the next run is due at");
     awaitIteration(3);
     assertThat(cli.ok("service", "ls", "--filter", "name=ticks", "--format", "{{.Mode}}"))
@@ -273,15 +207,11 @@ final class RolloutStoryTest {
     cli.ok("service", "rm", "ticks");
     assertThat(
             cli.fails(
-                "service",
-                "create",
-                "--mode",
-                "replicated-job",
-                "--schedule",
-                "0 25 * * *",
-                "--process",
-                "--",
-                "true"))
+                words(
+                    """
+                    service create --mode replicated-job --schedule '0 25 * * *' --process
+                      -- true
+                    """)))
         .contains("\"25\", the hour of schedule \"0 25 * * *\", is wrong");
   }
 

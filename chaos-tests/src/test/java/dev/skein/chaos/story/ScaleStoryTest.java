@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -40,17 +41,7 @@ final class ScaleStoryTest {
   @Test
   @Order(1)
   void whatTasksAndNodesUseIsShown() throws Exception {
-    cli.ok(
-        "service",
-        "create",
-        "--name",
-        "web",
-        "--publish",
-        WEB + ":80",
-        "--process",
-        "--",
-        "skein",
-        "whoami");
+    cli.ok(words("service create --name web --publish ? --process -- skein whoami", WEB + ":80"));
     Await.until(
         "the task and its node were measured",
         SOON,
@@ -68,16 +59,7 @@ final class ScaleStoryTest {
   @Test
   @Order(2)
   void aServiceFollowsItsConnectionsUpAndDown() throws Exception {
-    cli.ok(
-        "service",
-        "autoscale",
-        "--max",
-        "3",
-        "--target-connections",
-        "4",
-        "--scale-down-delay",
-        "4s",
-        "web");
+    cli.ok(words("service autoscale --max 3 --target-connections 4 --scale-down-delay 4s web"));
     assertThat(cli.fails("service", "scale", "web=2"))
         .contains("service web is scaled by itself between 1 and 3 replicas");
     var clients = new ArrayList<Socket>();
@@ -127,16 +109,7 @@ final class ScaleStoryTest {
   @Test
   @Order(4)
   void aServiceFollowsTheCpuThatItUsesUpAndDown() throws Exception {
-    cli.ok(
-        "service",
-        "autoscale",
-        "--max",
-        "3",
-        "--target-cpu",
-        "10%",
-        "--scale-down-delay",
-        "3s",
-        "web");
+    cli.ok(words("service autoscale --max 3 --target-cpu 10% --scale-down-delay 3s web"));
     Tasks.awaitRunning(m1, "web", 1);
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB, "/cpu?ms=100")) {
       Await.until("three replicas run", SOON, () -> assertThat(replicas()).isEqualTo("3/3"));

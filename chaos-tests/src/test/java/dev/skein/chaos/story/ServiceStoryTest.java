@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -46,24 +47,12 @@ final class ServiceStoryTest {
   void aServiceIsCreatedListedAndInspected() throws Exception {
     var said =
         cli.ok(
-            "service",
-            "create",
-            "--name",
-            "web",
-            "--process",
-            "--replicas",
-            "3",
-            "--publish",
-            WEB + ":80",
-            "--label",
-            "tier=front",
-            "--env",
-            "COLOUR=blue",
-            "--restart-delay",
-            "0s",
-            "--",
-            "skein",
-            "whoami");
+            words(
+                """
+                service create --name web --process --replicas 3 --publish ? --label tier=front
+                  --env COLOUR=blue --restart-delay 0s -- skein whoami
+                """,
+                WEB + ":80"));
     assertThat(said).contains("verify: Service").contains("converged");
     assertThat(cli.ok("service", "ls", "--format", "{{.Name}} {{.Mode}} {{.Replicas}} {{.Ports}}"))
         .isEqualTo("web replicated 3/3 *:8080->80/tcp");
@@ -121,15 +110,7 @@ final class ServiceStoryTest {
   @Order(4)
   void aRollingUpdateReplacesOneTaskAtATimeAndTheServiceAnswersThroughout() throws Exception {
     var before = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
-    cli.ok(
-        "service",
-        "update",
-        "--detach",
-        "--env-add",
-        "COLOUR=green",
-        "--update-monitor",
-        "1s",
-        "web");
+    cli.ok(words("service update --detach --env-add COLOUR=green --update-monitor 1s web"));
     var versions = new TreeSet<String>();
     Await.until(
         "the new version alone answers",
@@ -150,11 +131,10 @@ final class ServiceStoryTest {
     assertThat(versions).isSubsetOf("1", "2");
     assertThat(
             cli.ok(
-                "service",
-                "inspect",
-                "web",
-                "--format",
-                "{{.PreviousSpec.TaskTemplate.ContainerSpec.Env}}"))
+                words(
+                    """
+                    service inspect web --format {{.PreviousSpec.TaskTemplate.ContainerSpec.Env}}
+                    """)))
         .contains("COLOUR=blue");
   }
 
@@ -162,17 +142,9 @@ final class ServiceStoryTest {
   @Order(5)
   void logsOfAllReplicasAreRead() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--name",
-        "talk",
-        "--process",
-        "--replicas",
-        "2",
-        "--",
-        "sh",
-        "-c",
-        "echo hello; echo oops >&2; " + IDLE);
+        words(
+            "service create --name talk --process --replicas 2 -- sh -c ?",
+            "echo hello; echo oops >&2; " + IDLE));
     Await.until(
         "both replicas' output is there",
         SOON,
@@ -191,16 +163,7 @@ final class ServiceStoryTest {
   void whatCannotBeIsRefused() {
     assertThat(
             cli.fails(
-                "service",
-                "create",
-                "--name",
-                "other",
-                "--publish",
-                WEB + ":80",
-                "--process",
-                "--",
-                "sleep",
-                "1"))
+                words("service create --name other --publish ? --process -- sleep 1", WEB + ":80")))
         .contains("port '8080' is already in use by service 'web'");
     assertThat(cli.fails("service", "create", "--name", "web", "--process", "--", "sleep", "1"))
         .contains("name conflicts with an existing object");
@@ -225,12 +188,10 @@ final class ServiceStoryTest {
         () ->
             assertThat(
                     cli.ok(
-                        "service",
-                        "ps",
-                        "--no-trunc",
-                        "choosy",
-                        "--format",
-                        "{{.CurrentState}} {{.Error}}"))
+                        words(
+                            """
+                            service ps --no-trunc choosy --format '{{.CurrentState}} {{.Error}}'
+                            """)))
                 .startsWith("Pending")
                 .contains("no suitable node", "5 nodes"));
     cli.ok("node", "update", "--label-add", "disk=ssd", "w2");
@@ -258,35 +219,17 @@ final class ServiceStoryTest {
     assertThat(Tasks.of(m1, "web")).anyMatch(task -> task.error().contains("exit (3)"));
 
     cli.ok(
-        "service",
-        "create",
-        "--detach",
-        "--name",
-        "once",
-        "--restart-condition",
-        "none",
-        "--process",
-        "--",
-        "sh",
-        "-c",
-        "exit 0");
+        words(
+            """
+            service create --detach --name once --restart-condition none --process
+              -- sh -c 'exit 0'
+            """));
     cli.ok(
-        "service",
-        "create",
-        "--detach",
-        "--name",
-        "thrice",
-        "--restart-condition",
-        "on-failure",
-        "--restart-delay",
-        "0s",
-        "--restart-max-attempts",
-        "2",
-        "--process",
-        "--",
-        "sh",
-        "-c",
-        "exit 7");
+        words(
+            """
+            service create --detach --name thrice --restart-condition on-failure
+              --restart-delay 0s --restart-max-attempts 2 --process -- sh -c 'exit 7'
+            """));
     Await.until(
         "one task completes, three fail",
         SOON,
@@ -345,19 +288,11 @@ final class ServiceStoryTest {
   @Order(11)
   void datagramsAreSpreadToo() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--name",
-        "echo",
-        "--replicas",
-        "2",
-        "--publish",
-        "8053:53/udp",
-        "--process",
-        "--",
-        "skein",
-        "whoami",
-        "--udp");
+        words(
+            """
+            service create --name echo --replicas 2 --publish 8053:53/udp --process
+              -- skein whoami --udp
+            """));
     for (var node : CLUSTER.nodes()) {
       Await.until(
           "a datagram is answered at " + node.name(),
@@ -377,18 +312,11 @@ final class ServiceStoryTest {
   @Order(12)
   void aHostModePortIsOpenOnTheTasksNodeOnly() throws Exception {
     cli.ok(
-        "service",
-        "create",
-        "--name",
-        "local",
-        "--constraint",
-        "node.hostname==w2",
-        "--publish",
-        "published=9090,target=80,mode=host",
-        "--process",
-        "--",
-        "skein",
-        "whoami");
+        words(
+            """
+            service create --name local --constraint node.hostname==w2
+              --publish published=9090,target=80,mode=host --process -- skein whoami
+            """));
     Await.until(
         "w2 answers",
         SOON,

@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -42,20 +43,13 @@ final class StateAtRestStoryTest {
     manager
         .cli()
         .ok(
-            "service",
-            "create",
-            "--name",
-            "hidden",
-            "--label",
-            "note=" + MARKER,
-            "--env",
-            "NOTE=" + MARKER,
-            "--constraint",
-            "node.hostname==w1",
-            "--process",
-            "--",
-            "sleep",
-            "100000");
+            words(
+                """
+                service create --name hidden --label ? --env ? --constraint node.hostname==w1
+                  --process -- sleep 100000
+                """,
+                "note=" + MARKER,
+                "NOTE=" + MARKER));
     for (var i = 0; i < 2 * SNAPSHOT_ENTRIES; i++) {
       manager.cli().ok("node", "update", "--label-add", "count=" + i, "w1");
     }

@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.check.LeaderTerms;
@@ -63,18 +64,12 @@ final class WorkloadStoryTest {
         .node("m1")
         .cli()
         .ok(
-            "service",
-            "create",
-            "--name",
-            APP,
-            "--replicas",
-            "2",
-            "--process",
-            "--publish",
-            "mode=host,published=18097,target=80",
-            "--",
-            "sleep",
-            "9999");
+            words(
+                """
+                service create --name ? --replicas 2 --process
+                  --publish mode=host,published=18097,target=80 -- sleep 9999
+                """,
+                APP));
     try (var history = History.to(file);
         var workload = Workload.start(settings, managers(), history, System::nanoTime);
         var monitor =

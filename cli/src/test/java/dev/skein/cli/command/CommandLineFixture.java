@@ -3,6 +3,7 @@ package dev.skein.cli.command;
 import dev.skein.cli.train.CannedDaemon;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
+import dev.skein.cli.value.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -136,5 +137,10 @@ final class CommandLineFixture implements AutoCloseable {
     long nanos() {
       return now;
     }
+  }
+
+  /// Splits a command line as a shell does.
+  static String[] words(String line) {
+    return CommandWords.split(line).toArray(String[]::new);
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import static dev.skein.cli.command.CommandLineFixture.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.command.CommandLineFixture.Result;
@@ -183,16 +184,7 @@ class ProgramTest {
   @Test
   void nodeUpdateChangesLabelsAndAvailability() {
     skein.on("GET /nodes/n1", NODE).on("POST /nodes/n1/update", "");
-    skein.run(
-        "node",
-        "update",
-        "--availability",
-        "drain",
-        "--label-add",
-        "k=v",
-        "--label-rm",
-        "old",
-        "n1");
+    skein.run(words("node update --availability drain --label-add k=v --label-rm old n1"));
     assertThat(skein.body("POST"))
         .isEqualTo("{\"Role\":\"worker\",\"Availability\":\"drain\",\"Labels\":{\"k\":\"v\"}}");
     Result unknown = skein.run("node", "update", "--label-rm", "none", "n1");
@@ -402,11 +394,7 @@ class ProgramTest {
     assertUsage(
         "invalid argument \"5x\" for \"--restart-delay\" flag: unknown unit \"x\"",
         "skein service create",
-        "service",
-        "create",
-        "--restart-delay",
-        "5x",
-        "img");
+        words("service create --restart-delay 5x img"));
     assertUsage(
         "invalid argument \"99999:80\" for \"-p, --publish\" flag: invalid published port:"
             + " \"99999\"",
@@ -659,32 +647,13 @@ class ProgramTest {
     skein.on("GET /services/web", SERVICE).on("POST /services/", "{}");
     Result result =
         skein.run(
-            "service",
-            "update",
-            "-d",
-            "--env-add",
-            "B=3",
-            "--env-rm",
-            "A",
-            "--env-add",
-            "C=4",
-            "--publish-rm",
-            "80",
-            "--publish-add",
-            "published=9090,target=90,protocol=udp,mode=host",
-            "--label-add",
-            "x=y",
-            "--constraint-add",
-            "node.role==worker",
-            "--replicas",
-            "3",
-            "--update-delay",
-            "2s",
-            "--force",
-            "web",
-            "--",
-            "sleep",
-            "60");
+            words(
+                """
+                service update -d --env-add B=3 --env-rm A --env-add C=4 --publish-rm 80
+                  --publish-add published=9090,target=90,protocol=udp,mode=host --label-add x=y
+                  --constraint-add node.role==worker --replicas 3 --update-delay 2s --force web
+                  -- sleep 60
+                """));
     assertThat(result.err()).isEmpty();
     assertThat(skein.body("POST"))
         .contains("\"Env\":[\"B=3\",\"C=4\"]")
@@ -784,16 +753,7 @@ class ProgramTest {
   void aJobIsCreatedWithItsCounts() {
     skein.on("POST /services/create", () -> Answer.json(201, "{\"ID\":\"s1\"}"));
     skein.run(
-        "service",
-        "create",
-        "-d",
-        "--mode",
-        "replicated-job",
-        "--replicas",
-        "20",
-        "--max-concurrent",
-        "4",
-        "nginx");
+        words("service create -d --mode replicated-job --replicas 20 --max-concurrent 4 nginx"));
     assertThat(skein.body("POST"))
         .contains("\"Mode\":{\"ReplicatedJob\":{\"TotalCompletions\":20,\"MaxConcurrent\":4}}");
     assertThat(skein.run("service", "create", "--max-concurrent", "2", "nginx").err())
@@ -817,18 +777,11 @@ class ProgramTest {
   void aJobsScheduleIsWrittenAndRemoved() {
     skein.on("POST /services/create", () -> Answer.json(201, "{\"ID\":\"s1\"}"));
     skein.run(
-        "service",
-        "create",
-        "-d",
-        "--mode",
-        "global-job",
-        "--schedule",
-        "@daily",
-        "--schedule-timezone",
-        "Europe/Berlin",
-        "--concurrency",
-        "allow",
-        "nginx");
+        words(
+            """
+            service create -d --mode global-job --schedule @daily
+              --schedule-timezone Europe/Berlin --concurrency allow nginx
+            """));
     assertThat(skein.body("POST"))
         .contains(
             "\"Schedule\":{\"Expression\":\"@daily\",\"Timezone\":\"Europe/Berlin\","
@@ -868,16 +821,11 @@ class ProgramTest {
   void canariesDeadlineAndBudgetAreWrittenIntoTheSpecification() {
     skein.on("GET /services/web", SERVICE).on("POST /services/", "{}");
     skein.run(
-        "service",
-        "update",
-        "-d",
-        "--update-canary",
-        "2",
-        "--update-progress-deadline",
-        "30s",
-        "--max-unavailable",
-        "1",
-        "web");
+        words(
+            """
+            service update -d --update-canary 2 --update-progress-deadline 30s
+              --max-unavailable 1 web
+            """));
     assertThat(skein.body("POST"))
         .contains(
             "\"UpdateConfig\":{\"ProgressDeadline\":30000000000,\"Canary\":2,\"Parallelism\":1}",

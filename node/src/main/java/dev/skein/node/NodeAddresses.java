@@ -1,6 +1,7 @@
 package dev.skein.node;
 
 import dev.skein.api.ApiException;
+import dev.skein.model.Defaults;
 import dev.skein.overlay.NodeAddress;
 import dev.skein.proto.v1.NodeRecord;
 import java.io.IOException;
@@ -17,7 +18,7 @@ import java.util.List;
 /// @param port for RPCs; Raft uses the next one
 record NodeAddresses(String listenHost, String advertiseHost, int port) {
 
-  static final int PORT_DEFAULT = 2377;
+  static final int PORT_DEFAULT = Defaults.RPC_PORT;
 
   private static final String ANY = "0.0.0.0";
 

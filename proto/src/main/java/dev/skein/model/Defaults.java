@@ -57,6 +57,16 @@ public final class Defaults {
   public static final int SUBNET_SIZE = 24;
   public static final int DATA_PATH_PORT = 4789;
 
+  /// The port of a node's RPCs; Raft uses the next one.
+  public static final int RPC_PORT = 2377;
+
+  public static final String LISTEN_ADDRESS = "0.0.0.0:" + RPC_PORT;
+
+  /// The runtime of host processes, and the placeholder image that selects it.
+  public static final String PROCESS_RUNTIME = "process";
+
+  public static final String PROCESS_IMAGE = "skein/process";
+
   private Defaults() {}
 
   public static RestartCondition restartCondition(RestartPolicy policy) {

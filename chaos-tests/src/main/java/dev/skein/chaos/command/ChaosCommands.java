@@ -106,7 +106,7 @@ public final class ChaosCommands implements CommandProvider {
               var lines = new ArrayList<>(List.of("FAULT\tNODE\tOPTIONS\tFOR\tUNDONE AT"));
               var cluster = Labs.cluster(context);
               RunLock.holder(cluster.directory())
-                  .ifPresent(pid -> context.out().println("An experiment runs: process " + pid));
+                  .ifPresent(pid -> context.println("An experiment runs: process " + pid));
               for (var found : ActiveFault.all(cluster)) {
                 var what = found.what();
                 lines.add(
@@ -155,7 +155,7 @@ public final class ChaosCommands implements CommandProvider {
       }
     }
     if (others > 0) {
-      context.out().println("An experiment has made %d services for its load.".formatted(others));
+      context.println("An experiment has made %d services for its load.".formatted(others));
     }
     return lines;
   }
@@ -174,7 +174,7 @@ public final class ChaosCommands implements CommandProvider {
               }
               var cluster = Labs.cluster(context);
               if (RunLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
-                context.out().println("The experiment that ran has been ended.");
+                context.println("The experiment that ran has been ended.");
               }
               var code = ExitCode.SUCCESS;
               var ended = 0;
@@ -182,7 +182,7 @@ public final class ChaosCommands implements CommandProvider {
                 var label = found.what().fault() + " at " + found.what().node();
                 if (found.end(UNDO_WITHIN)) {
                   ended++;
-                  context.out().println("ended " + label);
+                  context.println("ended " + label);
                 } else {
                   context.err().println("%s does not end; see its log".formatted(label));
                   code = ExitCode.FAILURE;
@@ -191,10 +191,10 @@ public final class ChaosCommands implements CommandProvider {
               var made = made(context, cluster);
               ExperimentServices.remove(cluster, made);
               if (!made.isEmpty()) {
-                context.out().println("removed %d services of experiments".formatted(made.size()));
+                context.println("removed %d services of experiments".formatted(made.size()));
               }
               if (ended == 0 && made.isEmpty() && code == ExitCode.SUCCESS) {
-                context.out().println("Nothing is in force.");
+                context.println("Nothing is in force.");
               }
               return code;
             });

@@ -38,22 +38,19 @@ final class Doctor {
               }
               var found = Labs.present(context);
               if (found.isEmpty()) {
-                context
-                    .out()
-                    .println("There is no local cluster; start one to see which faults it allows:");
-                context.out().println("    skein dev up" + (context.root() ? " --isolated" : ""));
+                context.println(
+                    "There is no local cluster; start one to see which faults it allows:");
+                context.println("    skein dev up" + (context.root() ? " --isolated" : ""));
                 return ExitCode.SUCCESS;
               }
               var cluster = found.get();
-              context
-                  .out()
-                  .println(
-                      "%s: %s"
-                          .formatted(
-                              Labs.isNamed(context) ? "The cluster" : "The local cluster",
-                              cluster.nodes().stream()
-                                  .map(Member::name)
-                                  .collect(Collectors.joining(", "))));
+              context.println(
+                  "%s: %s"
+                      .formatted(
+                          Labs.isNamed(context) ? "The cluster" : "The local cluster",
+                          cluster.nodes().stream()
+                              .map(Member::name)
+                              .collect(Collectors.joining(", "))));
               var supported = new ArrayList<String>();
               var missing = new TreeMap<String, List<String>>();
               for (var fault : Catalogue.all()) {
@@ -64,15 +61,13 @@ final class Doctor {
                             missing.computeIfAbsent(why, key -> new ArrayList<>()).add(name(fault)),
                         () -> supported.add(name(fault)));
               }
-              context.out().println("  possible: " + String.join(", ", supported));
+              context.println("  possible: " + String.join(", ", supported));
               missing.forEach(
                   (why, faults) ->
-                      context
-                          .out()
-                          .println(
-                              "  not: %s\n       %s".formatted(String.join(", ", faults), why)));
+                      context.println(
+                          "  not: %s\n       %s".formatted(String.join(", ", faults), why)));
               for (var node : cluster.nodes()) {
-                node.forbidden().ifPresent(why -> context.out().println("  not: " + why));
+                node.forbidden().ifPresent(why -> context.println("  not: " + why));
               }
               return ExitCode.SUCCESS;
             });
@@ -95,7 +90,7 @@ final class Doctor {
             Clocks.available()
                 ? Optional.empty()
                 : Optional.of("libfaketime is missing: apt-get install libfaketime")));
-    context.out().println("This machine:");
+    context.println("This machine:");
     context.out().print(Table.align(lines));
   }
 

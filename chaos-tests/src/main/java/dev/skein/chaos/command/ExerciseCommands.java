@@ -30,8 +30,7 @@ import java.util.List;
 /// `skein chaos exercise …`
 final class ExerciseCommands {
 
-  private static final Flag SEED =
-      Flag.of("seed", "uint", "Give all of a class the same trouble", Flag::readUnsigned);
+  private static final Flag SEED = Flag.uint("seed", "Give all of a class the same trouble");
 
   /// Time for the cluster to recover from the previous exercise.
   private static final Duration WHOLE_WITHIN = Duration.ofSeconds(20);
@@ -128,7 +127,7 @@ final class ExerciseCommands {
               }
               var given = arguments.get("seed", Long.class);
               var seed = given == null ? context.now().toEpochMilli() % 1_000_000 : given;
-              context.out().println("Preparing the cluster...");
+              context.println("Preparing the cluster...");
               context.out().flush();
               requireWhole(lab);
               var victim = exercise.plot().prepare(new Scene(lab, seed, "", () -> 0));
@@ -176,13 +175,11 @@ final class ExerciseCommands {
               var attempt = new Attempt(Labs.directory(context));
               var hints = of(attempt.require()).hints();
               var given = attempt.nextHint();
-              context
-                  .out()
-                  .println(
-                      given < hints.size()
-                          ? "%d of %d: %s".formatted(given + 1, hints.size(), hints.get(given))
-                          : "There are no more hints; ask a colleague, or: skein chaos exercise"
-                              + " submit --give-up");
+              context.println(
+                  given < hints.size()
+                      ? "%d of %d: %s".formatted(given + 1, hints.size(), hints.get(given))
+                      : "There are no more hints; ask a colleague, or: skein chaos exercise"
+                          + " submit --give-up");
               return ExitCode.SUCCESS;
             });
   }

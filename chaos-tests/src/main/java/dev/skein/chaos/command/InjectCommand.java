@@ -47,7 +47,7 @@ final class InjectCommand {
             Flag.string("once", "name", "Do nothing if this was done under that name"),
             Flag.string("for", "duration", "How long the fault lasts"),
             Flag.string("deadman", "duration", "When it undoes itself at the latest"),
-            Flag.of("seed", "uint", "Of what the fault leaves to chance", Flag::readUnsigned),
+            Flag.uint("seed", "Of what the fault leaves to chance"),
             Flag.list("set", "option=value", "An option of the fault"),
             Flag.list("other", "name,role,address", "Another node: m1,manager,10.0.0.1"))
         .examples("skein chaos inject --once fault-1 --for 10s pause")

@@ -50,15 +50,13 @@ final class RunCommands {
                 if (experiment == null) {
                   code = ExitCode.FAILURE;
                 } else {
-                  context
-                      .out()
-                      .println(
-                          "%s: good: \"%s\", %d steps in %s"
-                              .formatted(
-                                  file,
-                                  experiment.title(),
-                                  experiment.method().size(),
-                                  TimeFormat.of(experiment.length())));
+                  context.println(
+                      "%s: good: \"%s\", %d steps in %s"
+                          .formatted(
+                              file,
+                              experiment.title(),
+                              experiment.method().size(),
+                              TimeFormat.of(experiment.length())));
                 }
               }
               return code;
@@ -112,7 +110,7 @@ final class RunCommands {
         .arguments(1, 1)
         .flags(
             Flag.bool("dry-run", "Show what would be done, and do nothing"),
-            Flag.of("seed", "uint", "Use this seed and not the file's", Flag::readUnsigned),
+            Flag.uint("seed", "Use this seed and not the file's"),
             Flag.list("via", "host", "Ask this manager too, besides that of --host"),
             Flag.string("report", "file", "Write a report as one HTML file"))
         .examples(
@@ -165,7 +163,7 @@ final class RunCommands {
     conclude(context, run);
     if (report != null) {
       Files.writeString(report, ReportPage.of(run));
-      context.out().println("The report: " + report);
+      context.println("The report: " + report);
     }
     return run.outcome() == RunRecord.Outcome.PASSED ? ExitCode.SUCCESS : ExitCode.FAILURE;
   }
@@ -193,7 +191,7 @@ final class RunCommands {
   }
 
   private static void show(CommandContext context, Experiment experiment, Plan plan) {
-    context.out().println("%s (seed %d)".formatted(experiment.title(), experiment.seed()));
+    context.println("%s (seed %d)".formatted(experiment.title(), experiment.seed()));
     var lines = new ArrayList<>(List.of("AT\tSTEP\tWHAT\tFAULT\tTARGET\tOPTIONS"));
     for (var event : plan.events()) {
       var step = event.entry().step();
@@ -213,11 +211,9 @@ final class RunCommands {
           .skipped()
           .ifPresent(
               why ->
-                  context
-                      .out()
-                      .println(
-                          "step %d (%s) would be skipped: %s"
-                              .formatted(entry.number(), entry.step().fault().name(), why)));
+                  context.println(
+                      "step %d (%s) would be skipped: %s"
+                          .formatted(entry.number(), entry.step().fault().name(), why)));
     }
     plan.refusals().forEach(context.err()::println);
   }
@@ -266,14 +262,13 @@ final class RunCommands {
               var run = store.read(arguments.argument(0));
               if (file != null) {
                 Files.writeString(file, ReportPage.of(run));
-                context.out().println("The report: " + file);
+                context.println("The report: " + file);
                 return ExitCode.SUCCESS;
               }
-              context.out().println("%s (seed %d)".formatted(run.title(), run.seed()));
+              context.println("%s (seed %d)".formatted(run.title(), run.seed()));
               for (var line : run.lines()) {
-                context
-                    .out()
-                    .println("%8s  %s".formatted(TimeFormat.since(line.atMillis()), line.text()));
+                context.println(
+                    "%8s  %s".formatted(TimeFormat.since(line.atMillis()), line.text()));
               }
               conclude(context, run);
               return ExitCode.SUCCESS;

@@ -34,15 +34,7 @@ final class Submission {
   private Submission() {}
 
   private static Double read(String text) {
-    try {
-      var value = Double.parseDouble(text);
-      if (value >= 0 && value <= 1e6) {
-        return value;
-      }
-    } catch (NumberFormatException e) {
-      // Reported below.
-    }
-    throw new IllegalArgumentException("must be a number from 0 to 1000000");
+    return Flag.readDecimal(text, 0, 1e6, "from 0 to 1000000");
   }
 
   static Leaf leaf() {
@@ -70,7 +62,7 @@ final class Submission {
                       "the trouble has begun already: too late for a prediction");
                 }
                 attempt.predict(prediction);
-                context.out().println("Written down. Now watch the cluster.");
+                context.println("Written down. Now watch the cluster.");
                 return ExitCode.SUCCESS;
               }
               return submit(context, arguments, attempt, begun);
@@ -90,9 +82,9 @@ final class Submission {
     }
     var left = left(lab, exercise, begun, seen);
     if (!left.isEmpty() && !arguments.is("give-up")) {
-      context.out().println("Not yet:");
-      left.forEach(what -> context.out().println("  - " + what));
-      context.out().println("The exercise goes on. (To end it: --give-up)");
+      context.println("Not yet:");
+      left.forEach(what -> context.println("  - " + what));
+      context.println("The exercise goes on. (To end it: --give-up)");
       return ExitCode.FAILURE;
     }
     var now = context.now().toEpochMilli();
@@ -122,11 +114,9 @@ final class Submission {
     attempt.end();
     show(context, exercise, last, score);
     if (kept.isEmpty()) {
-      context
-          .out()
-          .println(
-              "\nNo manager tells what is kept of the customers' orders, so only what was missed"
-                  + " before counts as lost.");
+      context.println(
+          "\nNo manager tells what is kept of the customers' orders, so only what was missed"
+              + " before counts as lost.");
     }
     context.out().flush();
     leave(context, lab, kept.isPresent());
@@ -160,9 +150,9 @@ final class Submission {
     }
     var missing = ClusterHealth.missing(lab, answers ? WHOLE_WITHIN : Duration.ZERO);
     if (!missing.isEmpty()) {
-      context.out().println("\nThe next exercise needs a cluster that is whole:");
-      missing.forEach(what -> context.out().println("  - " + what));
-      context.out().println(ClusterHealth.howToReplace(lab));
+      context.println("\nThe next exercise needs a cluster that is whole:");
+      missing.forEach(what -> context.println("  - " + what));
+      context.println(ClusterHealth.howToReplace(lab));
     }
   }
 

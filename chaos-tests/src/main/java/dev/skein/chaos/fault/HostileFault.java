@@ -1,6 +1,7 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
+import dev.skein.model.Defaults;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import java.util.List;
 /// A node that attacks the managers.
 final class HostileFault {
 
-  private static final String RPC_PORT = ":2377";
+  private static final String RPC_PORT = ":" + Defaults.RPC_PORT;
 
   private HostileFault() {}
 

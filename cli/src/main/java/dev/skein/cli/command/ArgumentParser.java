@@ -1,7 +1,6 @@
 package dev.skein.cli.command;
 
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
@@ -131,7 +130,7 @@ final class ArgumentParser {
     }
     int equals = word.indexOf('=');
     String name = word.substring(2, equals < 0 ? word.length() : equals);
-    String near = nearest(name, flags.stream().map(Flag::name).toList());
+    String near = Suggestion.nearest(name, flags.stream().map(Flag::name).toList());
     return new UsageException(
         "unknown flag: --" + name + (near == null ? "" : ". Did you mean --" + near + "?"));
   }
@@ -150,15 +149,5 @@ final class ArgumentParser {
                 .formatted(value, flag.label(), e.getMessage()));
       }
     }
-  }
-
-  /// The candidate that is most similar to a mistyped word, or null.
-  static @Nullable String nearest(String typed, List<String> candidates) {
-    // Options are passed as commands too: picocli compares only the first letters of options.
-    CommandSpec spec = CommandSpec.create();
-    candidates.stream().distinct().forEach(name -> spec.addSubcommand(name, CommandSpec.create()));
-    List<String> similar =
-        new UnmatchedArgumentException(new CommandLine(spec), List.of(typed)).getSuggestions();
-    return similar.isEmpty() ? null : similar.getFirst();
   }
 }

@@ -1,5 +1,7 @@
 package dev.skein.cli.command;
 
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,6 +65,25 @@ public final class Arguments {
   /// All texts of a repeatable option, in order.
   public List<String> texts(String name) {
     return all(name, String.class);
+  }
+
+  /// Writes the option's text, number or switch to a path like `Raft.SnapshotInterval`, if the
+  /// option was given.
+  public void copy(String name, JsonObject root, String path) {
+    Object value = get(name, Object.class);
+    if (value == null) {
+      return;
+    }
+    int dot = path.lastIndexOf('.');
+    JsonObject parent = dot < 0 ? root : Json.make(root, path.substring(0, dot));
+    String field = path.substring(dot + 1);
+    if (value instanceof Number number) {
+      parent.addProperty(field, number);
+    } else if (value instanceof Boolean on) {
+      parent.addProperty(field, on);
+    } else {
+      parent.addProperty(field, (String) value);
+    }
   }
 
   /// The arguments, in order.

@@ -68,6 +68,11 @@ public final class CommandContext {
     return out;
   }
 
+  /// Prints a line to standard output.
+  public void println(String line) {
+    out.println(line);
+  }
+
   /// Standard error.
   public PrintStream err() {
     return err;

@@ -82,7 +82,7 @@ final class CompletionCommand {
     String last = words.isEmpty() ? "" : words.getLast();
     for (String candidate : all(context, root, words)) {
       if (candidate.startsWith(last)) {
-        context.out().println(candidate);
+        context.println(candidate);
       }
     }
     return ExitCode.SUCCESS;

@@ -90,7 +90,7 @@ enum ConfigCommands {
                     .addProperty("Name", arguments.text("template-driver"));
               }
               try (EngineClient client = context.client()) {
-                context.out().println(Json.text(client.post(path() + "/create", spec), "ID"));
+                context.println(Json.text(client.post(path() + "/create", spec), "ID"));
               }
               return ExitCode.SUCCESS;
             });
@@ -129,7 +129,7 @@ enum ConfigCommands {
       String id =
           Json.text(
               client.object(Query.of(path(), Json.text(before, "Spec.Name")).toString()), "ID");
-      context.out().println(id);
+      context.println(id);
       context.out().flush();
       return arguments.is("detach") || id.equals(Json.text(before, "ID"))
           ? ExitCode.SUCCESS
@@ -157,7 +157,7 @@ enum ConfigCommands {
     int worst = ExitCode.SUCCESS;
     for (JsonObject service : users) {
       if (!quiet) {
-        context.out().println(Json.text(service, "Spec.Name"));
+        context.println(Json.text(service, "Spec.Name"));
       }
       worst = Math.max(worst, ServiceProgress.follow(context, client, service, quiet, false));
     }
@@ -268,7 +268,7 @@ enum ConfigCommands {
                     arguments.positional(),
                     name -> {
                       client.delete(Query.of(path(), name).toString());
-                      context.out().println(name);
+                      context.println(name);
                     }));
   }
 }

@@ -36,12 +36,10 @@ final class EventsCommand {
             Flag.string("format", "string", "Print with a template, or 'json'"),
             Flag.string("since", "string", "Show also what happened since then"),
             Flag.string("until", "string", "End then"),
-            Flag.of(
+            Flag.uint(
                 "after-index",
-                "uint",
                 "Show also what happened after this index, for example that of the last event seen"
-                    + " ({{.index}})",
-                Flag::readUnsigned))
+                    + " ({{.index}})"))
         .examples(
             "skein events",
             "skein events --since 10m --until 0s --filter type=service",
@@ -70,7 +68,7 @@ final class EventsCommand {
             new InputStreamReader(client.stream(query.toString()).body(), StandardCharsets.UTF_8)) {
       Json.Sequence events = new Json.Sequence(reader);
       for (JsonElement event = events.next(); event != null; event = events.next()) {
-        context.out().println(line(event, format, template, zone));
+        context.println(line(event, format, template, zone));
         context.out().flush();
         if (context.out().checkError()) {
           return ExitCode.SUCCESS;

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.value.GoDuration;
 import java.util.List;
 import java.util.function.Function;
 
@@ -46,6 +47,16 @@ public record Flag(
   /// An option whose value `reader` parses.
   public static Flag of(String name, String type, String description, Function<String, ?> reader) {
     return new Flag(name, (char) 0, type, description, false, "", List.of(), reader);
+  }
+
+  /// An option with a duration, read as nanoseconds.
+  public static Flag duration(String name, String description) {
+    return of(name, "duration", description, GoDuration::parse);
+  }
+
+  /// An option with a whole number from 0.
+  public static Flag uint(String name, String description) {
+    return of(name, "uint", description, Flag::readUnsigned);
   }
 
   /// An option that can be repeated.
@@ -125,15 +136,20 @@ public record Flag(
 
   /// Parses a ratio from 0 to 1.
   public static Double readRatio(String text) {
+    return readDecimal(text, 0, 1, "from 0 to 1");
+  }
+
+  /// Parses a number from `min` to `max`; `range` describes them in the error.
+  public static Double readDecimal(String text, double min, double max, String range) {
     try {
       double value = Double.parseDouble(text);
-      if (value >= 0 && value <= 1) {
+      if (value >= min && value <= max) {
         return value;
       }
     } catch (NumberFormatException e) {
       // Reported below.
     }
-    throw new IllegalArgumentException("must be a number from 0 to 1");
+    throw new IllegalArgumentException("must be a number " + range);
   }
 
   /// Parses a boolean as Go does.

@@ -3,7 +3,6 @@ package dev.skein.cli.command;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.GoDuration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -34,11 +33,7 @@ final class HealthFlags {
             HealthFlags::tcp),
         duration("health-interval", "Time between two probes", "30s"),
         duration("health-timeout", "How long a probe may take", "30s"),
-        Flag.of(
-                "health-retries",
-                "uint",
-                "Failures one after the other that make a task unhealthy",
-                Flag::readUnsigned)
+        Flag.uint("health-retries", "Failures one after the other that make a task unhealthy")
             .byDefault("3"),
         duration("health-start-period", "How long failures after the start do not count", "0s"),
         duration("health-start-interval", "Time between two probes in the start period", "5s"),
@@ -46,7 +41,7 @@ final class HealthFlags {
   }
 
   private static Flag duration(String name, String description, String unset) {
-    return Flag.of(name, "duration", description, GoDuration::parse).byDefault(unset);
+    return Flag.duration(name, description).byDefault(unset);
   }
 
   private static List<String> http(String text) {

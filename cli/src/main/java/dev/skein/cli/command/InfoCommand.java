@@ -32,9 +32,9 @@ final class InfoCommand {
     if (format == null || format.isEmpty()) {
       context.out().print(words(info, client.endpoint().toString()));
     } else if (format.equals("json")) {
-      context.out().println(Json.write(info));
+      context.println(Json.write(info));
     } else {
-      context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
+      context.println(Template.parse(Listing.unescape(format), false).apply(info));
     }
     return ExitCode.SUCCESS;
   }

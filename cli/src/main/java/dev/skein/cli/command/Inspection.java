@@ -76,11 +76,11 @@ final class Inspection {
         separator = "\n";
       }
     } else if (template != null) {
-      found.forEach(object -> context.out().println(template.apply(object)));
+      found.forEach(object -> context.println(template.apply(object)));
     } else if (format != null) {
-      found.forEach(object -> context.out().println(Json.write(object)));
+      found.forEach(object -> context.println(Json.write(object)));
     } else {
-      context.out().println(Json.writeIndented(found));
+      context.println(Json.writeIndented(found));
     }
     missing.forEach(context.err()::println);
     return missing.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;

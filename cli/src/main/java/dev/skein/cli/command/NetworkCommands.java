@@ -133,22 +133,19 @@ final class NetworkCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NETWORKS)
         .examples("skein network rm backend")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.run(
+        .calls(
+            (context, arguments, client) ->
+                ForEachArgument.run(
                     context,
                     arguments.positional(),
-                    name -> remove(context, client, name, arguments.is("force")));
-              }
-            });
+                    name -> remove(context, client, name, arguments.is("force"))));
   }
 
   private static void remove(
       CommandContext context, EngineClient client, String name, boolean force) throws IOException {
     try {
       client.delete(Query.of("/networks", name).toString());
-      context.out().println(name);
+      context.println(name);
     } catch (ApiException e) {
       if (!force || e.status() != 404) {
         throw e;
@@ -172,9 +169,9 @@ final class NetworkCommands {
                     Query.of("/networks/prune").filters(Filters.of(arguments)).toString();
                 JsonArray deleted = Json.array(client.post(target, null), "NetworksDeleted");
                 if (!deleted.isEmpty()) {
-                  context.out().println("Deleted Networks:");
+                  context.println("Deleted Networks:");
                 }
-                deleted.forEach(name -> context.out().println(name.getAsString()));
+                deleted.forEach(name -> context.println(name.getAsString()));
               }
               return ExitCode.SUCCESS;
             });

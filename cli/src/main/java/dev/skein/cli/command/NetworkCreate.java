@@ -22,21 +22,17 @@ final class NetworkCreate {
             Flag.string("driver", 'd', "string", "Driver of the network").byDefault("overlay"),
             Flag.list(
                 "subnet",
-                (char) 0,
                 "cidr",
                 "Subnet, one for each IP version; by default from the swarm's pool"),
-            Flag.list(
-                "gateway", (char) 0, "ip", "Gateway of the subnet; no task gets this address"),
-            Flag.list(
-                "ip-range", (char) 0, "cidr", "Part of the subnet that addresses are taken from"),
-            Flag.list("aux-address", (char) 0, "list", "Address that no task gets (NAME=IP)")
+            Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
+            Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
+            Flag.list("aux-address", "list", "Address that no task gets (NAME=IP)")
                 .reading(KeyValue::parse),
-            Flag.bool("attachable", (char) 0, "Let one-off containers join"),
-            Flag.bool("internal", (char) 0, "Give tasks no way out of the swarm"),
-            Flag.bool("ingress", (char) 0, "Create the network of the routing mesh"),
-            Flag.bool("ipv6", (char) 0, "Give tasks an IPv6 address too"),
-            Flag.list("label", (char) 0, "list", "Label of the network (KEY=VALUE)")
-                .reading(KeyValue::parse),
+            Flag.bool("attachable", "Let one-off containers join"),
+            Flag.bool("internal", "Give tasks no way out of the swarm"),
+            Flag.bool("ingress", "Create the network of the routing mesh"),
+            Flag.bool("ipv6", "Give tasks an IPv6 address too"),
+            Flag.list("label", "list", "Label of the network (KEY=VALUE)").reading(KeyValue::parse),
             Flag.list(
                     "opt", 'o', "list", "Option: encrypted, or com.docker.network.driver.mtu=BYTES")
                 .reading(KeyValue::parse))
@@ -68,7 +64,7 @@ final class NetworkCreate {
       if (!Json.text(created, "Warning").isEmpty()) {
         context.err().println("Warning: " + Json.text(created, "Warning"));
       }
-      context.out().println(Json.text(created, "Id"));
+      context.println(Json.text(created, "Id"));
     }
     return ExitCode.SUCCESS;
   }

@@ -13,7 +13,7 @@ import java.util.List;
 /// The options by which services join networks.
 final class NetworkFlags {
   private static final Flag NETWORK =
-      Flag.list("network", (char) 0, "network", "Join a network: NAME[,alias=ALIAS]...")
+      Flag.list("network", "network", "Join a network: NAME[,alias=ALIAS]...")
           .reading(NetworkFlags::attachment);
   private static final Flag ENDPOINT_MODE =
       Flag.choice(
@@ -32,7 +32,7 @@ final class NetworkFlags {
   static List<Flag> update() {
     return List.of(
         NETWORK.named("network-add", NETWORK.description()),
-        Flag.list("network-rm", (char) 0, "list", "Leave a network"),
+        Flag.list("network-rm", "list", "Leave a network"),
         ENDPOINT_MODE);
   }
 

@@ -9,7 +9,6 @@ import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.GoDuration;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.util.List;
@@ -86,7 +85,7 @@ final class NodeCommands {
               String name = arguments.argument(0);
               client.post(
                   Query.of("/skein/v1/nodes", id(client, name)).path("/lead").toString(), null);
-              context.out().println("Node " + name + " leads the swarm.");
+              context.println("Node " + name + " leads the swarm.");
               return ExitCode.SUCCESS;
             });
   }
@@ -104,12 +103,10 @@ final class NodeCommands {
     return Leaf.of("[OPTIONS] NODE", "Change a node.")
         .flags(
             Flag.choice("availability", "What the node may be given", "active", "pause", "drain"),
-            Flag.of(
+            Flag.duration(
                     "drain-deadline",
-                    "duration",
                     "How long a drain spares services that would lose too many tasks at once; 0s"
-                        + " moves all tasks at once",
-                    GoDuration::parse)
+                        + " moves all tasks at once")
                 .byDefault("10m"),
             Flag.choice("role", "What the node is", "worker", "manager"),
             Flag.list("label-add", "list", "Add or change a label (KEY=VALUE)")
@@ -136,23 +133,14 @@ final class NodeCommands {
           post(client, node, spec);
           return node;
         });
-    context.out().println(name);
+    context.println(name);
     return ExitCode.SUCCESS;
   }
 
   private static void edit(JsonObject spec, Arguments arguments) throws FailureException {
-    String availability = arguments.text("availability");
-    if (availability != null) {
-      spec.addProperty("Availability", availability);
-    }
-    Long deadline = arguments.get("drain-deadline", Long.class);
-    if (deadline != null) {
-      spec.addProperty("DrainDeadline", deadline);
-    }
-    String role = arguments.text("role");
-    if (role != null) {
-      spec.addProperty("Role", role);
-    }
+    arguments.copy("availability", spec, "Availability");
+    arguments.copy("drain-deadline", spec, "DrainDeadline");
+    arguments.copy("role", spec, "Role");
     SwarmCommands.addEphemeral(spec, arguments);
     JsonObject labels = Json.make(spec, "Labels");
     for (String key : arguments.texts("label-rm")) {
@@ -182,7 +170,7 @@ final class NodeCommands {
                         query.with("force", "1");
                       }
                       client.delete(query.toString());
-                      context.out().println(name);
+                      context.println(name);
                     }));
   }
 }

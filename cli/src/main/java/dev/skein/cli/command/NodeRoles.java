@@ -81,19 +81,17 @@ final class NodeRoles {
     JsonObject node = client.change(() -> setRole(client, name, role));
     if (Json.text(node, "Spec.Role").equals(role)
         && manager == (Json.at(node, "ManagerStatus") != null)) {
-      context.out().println("Node " + name + " is already a " + role + ".");
+      context.println("Node " + name + " is already a " + role + ".");
       return;
     }
     if (!detach && !await(context, client, node, name, manager)) {
-      context.out().println("Operation continuing in background.");
+      context.println("Operation continuing in background.");
       return;
     }
-    context
-        .out()
-        .println(
-            manager
-                ? "Node " + name + " promoted to a manager in the swarm."
-                : "Manager " + name + " demoted in the swarm.");
+    context.println(
+        manager
+            ? "Node " + name + " promoted to a manager in the swarm."
+            : "Manager " + name + " demoted in the swarm.");
   }
 
   /// Returns the node as it was before the change.

@@ -57,10 +57,7 @@ final class PlacementFlags {
 
   /// Applies the given options.
   static void apply(JsonObject spec, Arguments arguments) {
-    String strategy = arguments.text("placement-strategy");
-    if (strategy != null) {
-      Json.make(spec, "TaskTemplate.Placement").addProperty("Strategy", strategy);
-    }
+    arguments.copy("placement-strategy", spec, "TaskTemplate.Placement.Strategy");
     List<Generic> added = new ArrayList<>(arguments.all("generic-resource", Generic.class));
     added.addAll(arguments.all("generic-resource-add", Generic.class));
     List<String> removed = new ArrayList<>(arguments.texts("generic-resource-rm"));

@@ -53,7 +53,7 @@ public final class Program {
       List<String> rest = global.positional();
       Group root = CommandTree.root();
       if (global.is("version")) {
-        context.out().println("skein version " + VersionCommand.version());
+        context.println("skein version " + VersionCommand.version());
         return ExitCode.SUCCESS;
       }
       if (!rest.isEmpty() && rest.getFirst().equals(CompletionCommand.CANDIDATES)) {
@@ -107,8 +107,7 @@ public final class Program {
       if (instead != null) {
         throw new UsageException("'" + word + "' is not a command. Use " + instead);
       }
-      String near =
-          ArgumentParser.nearest(word, group.entries().stream().map(Entry::name).toList());
+      String near = Suggestion.nearest(word, group.entries().stream().map(Entry::name).toList());
       throw new UsageException(
           (word.startsWith("-") ? "unknown flag: " + word : "'" + word + "' is not a command")
               + (near == null ? "" : ". Did you mean '" + near + "'?"));

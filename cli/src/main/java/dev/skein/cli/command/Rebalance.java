@@ -77,7 +77,7 @@ final class Rebalance {
               try (EngineClient client = context.client()) {
                 client.post("/skein/v1/swarm/rebalance/stop", null);
               }
-              context.out().println("Stopped: what is on its way arrives, nothing else is moved.");
+              context.println("Stopped: what is on its way arrives, nothing else is moved.");
               return ExitCode.SUCCESS;
             });
   }
@@ -121,16 +121,11 @@ final class Rebalance {
       Names names = new Names(client);
       context.out().print(moves(answer, names).render(arguments.text("format"), false));
       for (JsonElement node : Json.array(answer, "EmptiedNodeIDs")) {
-        context.out().println("emptied: " + names.node(node.getAsString()));
+        context.println("emptied: " + names.node(node.getAsString()));
       }
       for (JsonElement remark : Json.array(answer, "Remarks")) {
-        context
-            .out()
-            .println(
-                "stays: "
-                    + names.node(Json.text(remark, "NodeID"))
-                    + ": "
-                    + Json.text(remark, "Text"));
+        context.println(
+            "stays: " + names.node(Json.text(remark, "NodeID")) + ": " + Json.text(remark, "Text"));
       }
       context.out().flush();
       return dryRun || arguments.is("detach")
@@ -160,7 +155,7 @@ final class Rebalance {
     while (true) {
       JsonObject now = Json.object(client.object("/swarm"), "Rearrangement");
       if (!Json.text(now, "ID").equals(id)) {
-        context.out().println("Another rearrangement was begun since.");
+        context.println("Another rearrangement was begun since.");
         return ExitCode.SUCCESS;
       }
       String state = Json.text(now, "State");
@@ -170,7 +165,7 @@ final class Rebalance {
         return completed ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
       if (context.interrupts().await(WAIT_NANOS)) {
-        context.out().println("Operation continuing in background.");
+        context.println("Operation continuing in background.");
         return ExitCode.SUCCESS;
       }
     }

@@ -6,10 +6,9 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.GoDuration;
 import java.io.IOException;
-import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /// `skein service autoscale`
 final class ServiceAutoscale {
@@ -18,15 +17,6 @@ final class ServiceAutoscale {
           "target-cpu", "TargetCPU",
           "target-connections", "TargetConnections",
           "target-rps", "TargetRPS");
-  private static final List<String> SETTINGS =
-      List.of(
-          "min",
-          "max",
-          "target-cpu",
-          "target-connections",
-          "target-rps",
-          "scale-down-delay",
-          "scale-up-delay");
 
   private ServiceAutoscale() {}
 
@@ -37,8 +27,8 @@ final class ServiceAutoscale {
                 + " Without options, show how it is scaled. With --min 0 it has no tasks while"
                 + " nobody uses it; the first connections then wait until one is ready.")
         .flags(
-            Flag.of("min", "uint", "Least number of tasks", Flag::readUnsigned).byDefault("1"),
-            Flag.of("max", "uint", "Greatest number of tasks", Flag::readUnsigned),
+            Flag.uint("min", "Least number of tasks").byDefault("1"),
+            Flag.uint("max", "Greatest number of tasks"),
             Flag.of(
                 "target-cpu",
                 "percent",
@@ -56,17 +46,12 @@ final class ServiceAutoscale {
                 "Connections per second for each task; the mesh does not see requests inside of"
                     + " connections",
                 ServiceAutoscale::readTarget),
-            Flag.of(
+            Flag.duration(
                     "scale-down-delay",
-                    "duration",
-                    "How long fewer tasks must be enough before there are fewer",
-                    GoDuration::parse)
+                    "How long fewer tasks must be enough before there are fewer")
                 .byDefault("5m"),
-            Flag.of(
-                    "scale-up-delay",
-                    "duration",
-                    "How long more tasks must be needed before there are more",
-                    GoDuration::parse)
+            Flag.duration(
+                    "scale-up-delay", "How long more tasks must be needed before there are more")
                 .byDefault("0s"),
             Flag.bool("off", "Leave the number of tasks as it is from now on"))
         .arguments(1, 1)
@@ -81,7 +66,7 @@ final class ServiceAutoscale {
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     String name = arguments.argument(0);
-    boolean changes = SETTINGS.stream().anyMatch(arguments::has);
+    boolean changes = arguments.otherThan(Set.of("off", "help")) != null;
     if (arguments.is("off") && changes) {
       throw new UsageException("--off goes with no other option");
     }
@@ -98,36 +83,23 @@ final class ServiceAutoscale {
               }
               return ServiceUpdate.post(client, service, spec, false);
             });
-        context.out().println(name);
+        context.println(name);
       } else {
-        context.out().println(text(ServiceCommands.require(client, name)));
+        context.println(text(ServiceCommands.require(client, name)));
       }
     }
     return ExitCode.SUCCESS;
   }
 
   private static void edit(JsonObject autoscale, Arguments arguments) {
-    number(autoscale, "Min", arguments, "min");
-    number(autoscale, "Max", arguments, "max");
-    number(autoscale, "ScaleDownDelay", arguments, "scale-down-delay");
-    number(autoscale, "ScaleUpDelay", arguments, "scale-up-delay");
+    arguments.copy("min", autoscale, "Min");
+    arguments.copy("max", autoscale, "Max");
+    arguments.copy("scale-down-delay", autoscale, "ScaleDownDelay");
+    arguments.copy("scale-up-delay", autoscale, "ScaleUpDelay");
     if (TARGETS.keySet().stream().anyMatch(arguments::has)) {
       TARGETS.values().forEach(autoscale::remove);
     }
-    TARGETS.forEach(
-        (flag, field) -> {
-          Double target = arguments.get(flag, Double.class);
-          if (target != null) {
-            autoscale.addProperty(field, target);
-          }
-        });
-  }
-
-  private static void number(JsonObject json, String field, Arguments arguments, String flag) {
-    Long value = arguments.get(flag, Long.class);
-    if (value != null) {
-      json.addProperty(field, value);
-    }
+    TARGETS.forEach((flag, field) -> arguments.copy(flag, autoscale, field));
   }
 
   /// A service's autoscaling settings, in one or two lines.
@@ -162,14 +134,6 @@ final class ServiceAutoscale {
   }
 
   private static Double readTarget(String text) {
-    try {
-      double value = Double.parseDouble(text);
-      if (value > 0 && !Double.isInfinite(value)) {
-        return value;
-      }
-    } catch (NumberFormatException e) {
-      // Reported below.
-    }
-    throw new IllegalArgumentException("must be a number more than 0");
+    return Flag.readDecimal(text, Double.MIN_VALUE, Double.MAX_VALUE, "more than 0");
   }
 }

@@ -71,7 +71,7 @@ final class ServiceCommands {
                     arguments.positional(),
                     name -> {
                       client.delete(Query.of("/services", name).toString());
-                      context.out().println(name);
+                      context.println(name);
                     }));
   }
 }

@@ -46,7 +46,7 @@ final class ServiceCreate {
     JsonElement created = client.post("/services/create", spec);
     ServiceCommands.warn(context, created);
     String id = Json.text(created, "ID");
-    context.out().println(id);
+    context.println(id);
     context.out().flush();
     return arguments.is("detach")
         ? ExitCode.SUCCESS

@@ -83,14 +83,9 @@ final class ServiceLogs {
   }
 
   private static JsonObject task(EngineClient client, String reference) throws IOException {
-    try {
-      return client.object(Query.of("/tasks", reference).toString());
-    } catch (ApiException e) {
-      if (e.status() == 404) {
-        throw new FailureException("no such task or service: " + reference);
-      }
-      throw e;
-    }
+    return client
+        .find(Query.of("/tasks", reference).toString())
+        .orElseThrow(() -> new FailureException("no such task or service: " + reference));
   }
 
   private static Query query(CommandContext context, Arguments arguments, String path) {

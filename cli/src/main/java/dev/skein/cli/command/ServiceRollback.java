@@ -91,7 +91,7 @@ final class ServiceRollback {
     String name = arguments.argument(0);
     try (EngineClient client = context.client()) {
       JsonObject service = request.send(client, name);
-      context.out().println(name);
+      context.println(name);
       context.out().flush();
       return arguments.is("detach")
           ? ExitCode.SUCCESS

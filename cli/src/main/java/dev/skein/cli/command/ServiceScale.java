@@ -42,7 +42,7 @@ final class ServiceScale {
               name -> {
                 long replicas = wanted.getOrDefault(name, 0L);
                 scaled.add(client.change(() -> scale(client, name, replicas)));
-                context.out().println(name + " scaled to " + replicas);
+                context.println(name + " scaled to " + replicas);
               });
       context.out().flush();
       if (!arguments.is("detach")) {

@@ -50,10 +50,7 @@ final class ServiceSpecEdit {
     NetworkFlags.apply(spec, arguments);
     rollout("update", "UpdateConfig");
     rollout("rollback", "RollbackConfig");
-    Long unavailable = arguments.get("max-unavailable", Long.class);
-    if (unavailable != null) {
-      spec.addProperty("MaxUnavailable", unavailable);
-    }
+    arguments.copy("max-unavailable", spec, "MaxUnavailable");
     Long replicas = arguments.get("replicas", Long.class);
     if (replicas != null) {
       setReplicas(spec, replicas);
@@ -99,10 +96,7 @@ final class ServiceSpecEdit {
     text(prefix + "-order", config, "Order");
     number(prefix + "-progress-deadline", config, "ProgressDeadline");
     number(prefix + "-canary", config, "Canary");
-    Double ratio = arguments.get(prefix + "-max-failure-ratio", Double.class);
-    if (ratio != null) {
-      Json.make(spec, config).addProperty("MaxFailureRatio", ratio);
-    }
+    arguments.copy(prefix + "-max-failure-ratio", spec, config + ".MaxFailureRatio");
     JsonObject written = Json.object(spec, config);
     if (!written.isEmpty() && !written.has("Parallelism")) {
       // The API takes an absent number for 0, which means all at once.
@@ -111,17 +105,11 @@ final class ServiceSpecEdit {
   }
 
   private void text(String flag, String parent, String field) {
-    String value = arguments.text(flag);
-    if (value != null) {
-      Json.make(spec, parent).addProperty(field, value);
-    }
+    arguments.copy(flag, spec, parent + "." + field);
   }
 
   private void number(String flag, String parent, String field) {
-    Long value = arguments.get(flag, Long.class);
-    if (value != null) {
-      Json.make(spec, parent).addProperty(field, value);
-    }
+    arguments.copy(flag, spec, parent + "." + field);
   }
 
   private void words(String flag, String field) {
@@ -306,9 +294,7 @@ final class ServiceSpecEdit {
   }
 
   private void set(String parent, String field, List<String> values) {
-    JsonArray array = new JsonArray();
-    values.forEach(array::add);
-    Json.make(spec, parent).add(field, array);
+    Json.make(spec, parent).add(field, Json.strings(values));
   }
 
   /// Environment variables from options; a bare name takes its value from this process.

@@ -64,7 +64,7 @@ final class ServiceUpdate {
                     ServiceCommands.warn(context, post(client, read, spec, false));
                     return read;
                   });
-      context.out().println(name);
+      context.println(name);
       context.out().flush();
       return arguments.is("detach")
           ? ExitCode.SUCCESS

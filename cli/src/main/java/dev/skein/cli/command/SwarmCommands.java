@@ -10,7 +10,7 @@ import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.GoDuration;
+import dev.skein.model.Defaults;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
@@ -25,50 +25,28 @@ final class SwarmCommands {
   private static final Flag LISTEN =
       Flag.string(
               "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
-          .byDefault("0.0.0.0:2377");
+          .byDefault(Defaults.LISTEN_ADDRESS);
   private static final Flag POOL =
       Flag.list(
           "default-addr-pool",
           "cidr",
           "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
   private static final Flag POOL_MASK =
-      Flag.of(
-              "default-addr-pool-mask-length",
-              "uint",
-              "Length of the subnets' prefix",
-              Flag::readUnsigned)
-          .byDefault("24");
+      Flag.uint("default-addr-pool-mask-length", "Length of the subnets' prefix").byDefault("24");
   private static final Flag DATA_PORT =
-      Flag.of(
-              "data-path-port",
-              "uint",
-              "UDP port of the networks' traffic between nodes (1024-49151)",
-              Flag::readUnsigned)
+      Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
           .byDefault("4789");
   private static final Flag AVAILABILITY =
       Flag.choice("availability", "What the node may be given", "active", "pause", "drain")
           .byDefault("active");
   private static final Flag CERT_EXPIRY =
-      Flag.of(
-          "cert-expiry",
-          "duration",
-          "How long a node's certificate is valid, for example 2160h",
-          GoDuration::parse);
+      Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
   private static final Flag HEARTBEAT =
-      Flag.of(
-          "dispatcher-heartbeat",
-          "duration",
-          "How often nodes report to a manager",
-          GoDuration::parse);
+      Flag.duration("dispatcher-heartbeat", "How often nodes report to a manager");
   private static final Flag HISTORY =
-      Flag.of(
-          "task-history-limit",
-          "uint",
-          "How many finished tasks are kept for each slot",
-          Flag::readUnsigned);
+      Flag.uint("task-history-limit", "How many finished tasks are kept for each slot");
   private static final Flag SNAPSHOT_INTERVAL =
-      Flag.of(
-          "snapshot-interval", "uint", "Log entries between Raft snapshots", Flag::readUnsigned);
+      Flag.uint("snapshot-interval", "Log entries between Raft snapshots");
 
   private static final Flag AUTO_REBALANCE =
       Flag.bool("auto-rebalance", "Spread tasks anew by itself when a node has joined or returned");
@@ -76,11 +54,7 @@ final class SwarmCommands {
       Flag.bool(
           "ephemeral", "Remove this worker by itself when it has been down for --ephemeral-after");
   static final Flag EPHEMERAL_AFTER =
-      Flag.of(
-              "ephemeral-after",
-              "duration",
-              "How long an ephemeral worker is down before it is removed",
-              GoDuration::parse)
+      Flag.duration("ephemeral-after", "How long an ephemeral worker is down before it is removed")
           .byDefault("10m");
   private static final Flag STRATEGY =
       PlacementFlags.strategy("How tasks of services that name no strategy are placed");
@@ -89,14 +63,8 @@ final class SwarmCommands {
 
   /// Writes the ephemeral options into a node's spec or a join request.
   static void addEphemeral(JsonObject spec, Arguments arguments) {
-    Boolean ephemeral = arguments.get("ephemeral", Boolean.class);
-    if (ephemeral != null) {
-      spec.addProperty("Ephemeral", ephemeral);
-    }
-    Long after = arguments.get("ephemeral-after", Long.class);
-    if (after != null) {
-      spec.addProperty("EphemeralAfter", after);
-    }
+    arguments.copy("ephemeral", spec, "Ephemeral");
+    arguments.copy("ephemeral-after", spec, "EphemeralAfter");
   }
 
   static Group group() {
@@ -147,78 +115,40 @@ final class SwarmCommands {
     String availability = arguments.text("availability");
     // A recovered swarm keeps settings that are not given.
     if (!again || listen != null) {
-      request.addProperty("ListenAddr", listen == null ? "0.0.0.0:2377" : listen);
+      request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
     }
-    addIfGiven(request, "AdvertiseAddr", arguments, "advertise-addr");
+    arguments.copy("advertise-addr", request, "AdvertiseAddr");
     if (!again || availability != null) {
       request.addProperty("Availability", availability == null ? "active" : availability);
     }
     request.addProperty("ForceNewCluster", again);
     if (!arguments.texts("default-addr-pool").isEmpty()) {
-      JsonArray pools = new JsonArray();
-      arguments.texts("default-addr-pool").forEach(pools::add);
-      request.add("DefaultAddrPool", pools);
+      request.add("DefaultAddrPool", Json.strings(arguments.texts("default-addr-pool")));
     }
-    addNumber(request, "SubnetSize", arguments, "default-addr-pool-mask-length");
-    addNumber(request, "DataPathPort", arguments, "data-path-port");
+    arguments.copy("default-addr-pool-mask-length", request, "SubnetSize");
+    arguments.copy("data-path-port", request, "DataPathPort");
     JsonObject spec = new JsonObject();
     applySettings(spec, arguments);
     request.add("Spec", spec);
     try (EngineClient client = context.client()) {
       JsonElement answer = client.post("/swarm/init", request);
       String id = answer.isJsonPrimitive() ? answer.getAsString() : "";
-      context.out().println("Swarm initialized: current node (" + id + ") is now a manager.\n");
+      context.println("Swarm initialized: current node (" + id + ") is now a manager.\n");
       printJoin(context, client, id, "worker");
-      context
-          .out()
-          .println(
-              "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
-                  + " instructions.\n");
+      context.println(
+          "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
+              + " instructions.\n");
     }
     return ExitCode.SUCCESS;
   }
 
-  private static void addNumber(
-      JsonObject request, String field, Arguments arguments, String flag) {
-    Long value = arguments.get(flag, Long.class);
-    if (value != null) {
-      request.addProperty(field, value);
-    }
-  }
-
   private static void applySettings(JsonObject spec, Arguments arguments) {
-    Long expiry = arguments.get("cert-expiry", Long.class);
-    if (expiry != null) {
-      Json.make(spec, "CAConfig").addProperty("NodeCertExpiry", expiry);
-    }
-    Long heartbeat = arguments.get("dispatcher-heartbeat", Long.class);
-    if (heartbeat != null) {
-      Json.make(spec, "Dispatcher").addProperty("HeartbeatPeriod", heartbeat);
-    }
-    Long history = arguments.get("task-history-limit", Long.class);
-    if (history != null) {
-      Json.make(spec, "Orchestration").addProperty("TaskHistoryRetentionLimit", history);
-    }
-    Boolean autoRebalance = arguments.get("auto-rebalance", Boolean.class);
-    if (autoRebalance != null) {
-      Json.make(spec, "Orchestration").addProperty("AutoRebalance", autoRebalance);
-    }
-    String strategy = arguments.text("placement-strategy");
-    if (strategy != null) {
-      Json.make(spec, "Orchestration").addProperty("PlacementStrategy", strategy);
-    }
-    Long interval = arguments.get("snapshot-interval", Long.class);
-    if (interval != null) {
-      Json.make(spec, "Raft").addProperty("SnapshotInterval", interval);
-    }
-  }
-
-  private static void addIfGiven(
-      JsonObject request, String field, Arguments arguments, String flag) {
-    String value = arguments.text(flag);
-    if (value != null) {
-      request.addProperty(field, value);
-    }
+    arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
+    arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
+    arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
+    arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
+    arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
+    arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
   }
 
   static Leaf join() {
@@ -243,8 +173,8 @@ final class SwarmCommands {
     }
     JsonObject request = new JsonObject();
     String listen = arguments.text("listen-addr");
-    request.addProperty("ListenAddr", listen == null ? "0.0.0.0:2377" : listen);
-    addIfGiven(request, "AdvertiseAddr", arguments, "advertise-addr");
+    request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
+    arguments.copy("advertise-addr", request, "AdvertiseAddr");
     JsonArray remotes = new JsonArray();
     remotes.add(arguments.argument(0));
     request.add("RemoteAddrs", remotes);
@@ -255,7 +185,7 @@ final class SwarmCommands {
     try (EngineClient client = context.client()) {
       client.post("/swarm/join", request);
       boolean manager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
-      context.out().println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
+      context.println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
     }
     return ExitCode.SUCCESS;
   }
@@ -282,11 +212,11 @@ final class SwarmCommands {
         String which = role.equals("worker") ? "rotateWorkerToken" : "rotateManagerToken";
         change(client, query -> query.with(which, "true"), spec -> {});
         if (!quiet) {
-          context.out().println("Successfully rotated " + role + " join token.\n");
+          context.println("Successfully rotated " + role + " join token.\n");
         }
       }
       if (quiet) {
-        context.out().println(token(client.object("/swarm"), role));
+        context.println(token(client.object("/swarm"), role));
       } else {
         printJoin(context, client, Json.text(client.object("/info"), "Swarm.NodeID"), role);
       }
@@ -316,15 +246,13 @@ final class SwarmCommands {
       CommandContext context, EngineClient client, String nodeId, String role) throws IOException {
     JsonObject node = client.object(Query.of("/nodes", nodeId).toString());
     JsonObject swarm = client.object("/swarm");
-    context.out().println("To add a " + role + " to this swarm, run the following command:\n");
-    context
-        .out()
-        .println(
-            "    skein swarm join --token "
-                + token(swarm, role)
-                + " "
-                + Json.text(node, "ManagerStatus.Addr")
-                + "\n");
+    context.println("To add a " + role + " to this swarm, run the following command:\n");
+    context.println(
+        "    skein swarm join --token "
+            + token(swarm, role)
+            + " "
+            + Json.text(node, "ManagerStatus.Addr")
+            + "\n");
   }
 
   static Leaf leave() {
@@ -337,7 +265,7 @@ final class SwarmCommands {
               try (EngineClient client = context.client()) {
                 client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
               }
-              context.out().println("Node left the swarm.");
+              context.println("Node left the swarm.");
               return ExitCode.SUCCESS;
             });
   }
@@ -354,7 +282,7 @@ final class SwarmCommands {
               try (EngineClient client = context.client()) {
                 change(client, query -> {}, spec -> applySettings(spec, arguments));
               }
-              context.out().println("Swarm updated.");
+              context.println("Swarm updated.");
               return ExitCode.SUCCESS;
             });
   }

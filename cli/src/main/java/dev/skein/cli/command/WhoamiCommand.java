@@ -2,7 +2,6 @@ package dev.skein.cli.command;
 
 import dev.skein.cli.ExitCode;
 import dev.skein.cli.command.Command.Leaf;
-import dev.skein.cli.value.GoDuration;
 import dev.skein.cli.whoami.Identity;
 import dev.skein.cli.whoami.WhoamiServer;
 import java.io.IOException;
@@ -59,11 +58,7 @@ final class WhoamiCommand {
             Flag.of(
                 "port", "port", "Port to listen at; else $PORT, else 8080", WhoamiCommand::port),
             Flag.string("address", "ip", "Address to listen at; else $SKEIN_ADDR, else 0.0.0.0"),
-            Flag.of(
-                "unhealthy-for",
-                "duration",
-                "How long it is not healthy after its start",
-                GoDuration::parse),
+            Flag.duration("unhealthy-for", "How long it is not healthy after its start"),
             Flag.bool("udp", "Answer each UDP datagram with the task's name and itself"))
         .examples(
             "skein whoami --port 8080",
@@ -94,7 +89,7 @@ final class WhoamiCommand {
       if (unhealthy != null) {
         server.unhealthyFor(unhealthy);
       }
-      context.out().println("whoami listens at " + server.address());
+      context.println("whoami listens at " + server.address());
       context.out().flush();
       Thread signals =
           Thread.ofPlatform()

@@ -63,9 +63,9 @@ public final class DevCommands implements CommandProvider {
             "Start a local cluster and wait until all its nodes are ready. Its state is below"
                 + " ~/.local/share/skein/dev, or $SKEIN_DEV_ROOT.")
         .flags(
-            Flag.of("managers", "uint", "Number of managers: 1, 3, 5 or 7", Flag::readUnsigned)
+            Flag.uint("managers", "Number of managers: 1, 3, 5 or 7")
                 .byDefault(String.valueOf(MANAGERS_DEFAULT)),
-            Flag.of("workers", "uint", "Number of other nodes", Flag::readUnsigned)
+            Flag.uint("workers", "Number of other nodes")
                 .byDefault(String.valueOf(WORKERS_DEFAULT)),
             Flag.bool(
                 "isolated",
@@ -169,7 +169,7 @@ public final class DevCommands implements CommandProvider {
               var cluster = DevCluster.of(context);
               for (var name : arguments.positional()) {
                 action.on(cluster, cluster.node(name));
-                context.out().println(name);
+                context.println(name);
               }
               return ExitCode.SUCCESS;
             });

@@ -98,7 +98,7 @@ final class DevDemo {
   }
 
   private void say(String line) {
-    context.out().println(line);
+    context.println(line);
     context.out().flush();
   }
 }

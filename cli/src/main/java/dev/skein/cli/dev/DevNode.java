@@ -2,6 +2,7 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.model.Defaults;
 import dev.skein.node.DaemonProcess;
 import dev.skein.node.DirectoryTree;
 import dev.skein.node.TaskLeftovers;
@@ -26,7 +27,7 @@ import java.util.Optional;
 public record DevNode(String name, String address, Path directory) {
 
   /// The port of a daemon's RPCs; Raft uses the next one.
-  public static final int PORT = 2377;
+  public static final int PORT = Defaults.RPC_PORT;
 
   private static final int ANSWER_SECONDS = 30;
 

@@ -123,8 +123,8 @@ public final class ServiceProgress {
   }
 
   private static int inBackground(CommandContext context, String serviceId) {
-    context.out().println("Operation continuing in background.");
-    context.out().println("Use `skein service ps " + serviceId + "` to check progress.");
+    context.println("Operation continuing in background.");
+    context.println("Use `skein service ps " + serviceId + "` to check progress.");
     return ExitCode.SUCCESS;
   }
 

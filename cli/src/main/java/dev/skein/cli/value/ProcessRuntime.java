@@ -2,14 +2,15 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
+import dev.skein.model.Defaults;
 
 /// Recognizes tasks that are processes of the host.
 public final class ProcessRuntime {
   /// The runtime's name.
-  public static final String NAME = "process";
+  public static final String NAME = Defaults.PROCESS_RUNTIME;
 
   /// The placeholder image, because the API requires one.
-  public static final String IMAGE = "skein/process";
+  public static final String IMAGE = Defaults.PROCESS_IMAGE;
 
   private ProcessRuntime() {}
 

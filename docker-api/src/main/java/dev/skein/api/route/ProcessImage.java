@@ -4,6 +4,7 @@ import static dev.skein.api.ApiException.badRequest;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.regex.Pattern;
 
@@ -14,8 +15,8 @@ import java.util.regex.Pattern;
 /// `Args`, so the first is the program. `Command` and `Args` together always form the process's
 /// argument vector.
 final class ProcessImage {
-  static final String NAME = "skein/process";
-  private static final String RUNTIME = "process";
+  static final String NAME = Defaults.PROCESS_IMAGE;
+  private static final String RUNTIME = Defaults.PROCESS_RUNTIME;
   private static final Pattern PATTERN =
       Pattern.compile("(?:docker\\.io/)?" + NAME + "(?::[\\w.-]{1,128})?(?:@[\\w:+.-]{1,256})?");
 

@@ -12,6 +12,7 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
@@ -22,7 +23,7 @@ import java.util.List;
 
 /// `/swarm`: this node's membership and the swarm's settings.
 final class SwarmRoutes {
-  private static final String EVERYWHERE = "0.0.0.0:2377";
+  private static final String EVERYWHERE = Defaults.LISTEN_ADDRESS;
 
   private final ControlClient control;
   private final ClusterView clusters;

@@ -5,6 +5,7 @@ import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -26,7 +27,7 @@ public final class Runtimes implements AutoCloseable {
 
   /// Opens both runtimes. Adopt the tasks of each next, or [#purge] them.
   ///
-  /// @param directory the worker's directory, absolute
+  /// @param directory the worker's directory, absolute; `volumes` lies beside it and outlives it
   /// @param daemonId separates the daemons of one machine; stays the same when a daemon restarts
   /// @param programs directories where processes find programs, after the system's own
   /// @throws IOException if the directory can't be used, or the system lacks something that
@@ -42,7 +43,9 @@ public final class Runtimes implements AutoCloseable {
       return new Runtimes(
           processes,
           ContainerRuntime.open(
-              ContainerRuntimeConfig.of(directory.resolve("container"), daemonId), clock));
+              ContainerRuntimeConfig.of(
+                  directory.resolve("container"), directory.resolveSibling("volumes"), daemonId),
+              clock));
     } catch (IOException | RuntimeException e) {
       processes.close();
       throw e;
@@ -52,6 +55,10 @@ public final class Runtimes implements AutoCloseable {
   /// The runtimes by the name that task templates use, in a fixed order.
   Map<String, TaskRuntime> byName() {
     return new TreeMap<>(Map.of(processes.name(), processes, containers.name(), containers));
+  }
+
+  VolumeStore volumes() {
+    return containers.volumes();
   }
 
   Collection<TaskRuntime> all() {

@@ -18,6 +18,7 @@ import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.stats.StatsSampler;
+import dev.skein.worker.volume.VolumeService;
 import io.grpc.BindableService;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -93,6 +94,7 @@ public final class WorkerNode implements AutoCloseable {
 
   private List<BindableService> localServices() {
     var services = new ArrayList<BindableService>();
+    services.add(new VolumeService(runtimes.volumes()));
     return services;
   }
 

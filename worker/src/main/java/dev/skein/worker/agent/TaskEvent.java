@@ -1,8 +1,11 @@
 package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.worker.runtime.RunningTask;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// An event of one task on this node.
 public sealed interface TaskEvent {
@@ -29,7 +32,23 @@ public sealed interface TaskEvent {
   record PrepareFailed(String reason) implements TaskEvent {}
 
   /// Its process runs; `ports` are the ports that the node assigned.
-  record Started(int pid, List<PortConfig> ports) implements TaskEvent {}
+  ///
+  /// @param healthcheck the service's, completed by the image's; null if there is no image
+  record Started(int pid, List<PortConfig> ports, @Nullable Healthcheck healthcheck)
+      implements TaskEvent {
+    /// A task without an image.
+    public Started(int pid, List<PortConfig> ports) {
+      this(pid, ports, null);
+    }
+
+    static Started of(RunningTask running, List<PortConfig> ports) {
+      var container = running.spec().container();
+      return new Started(
+          Math.toIntExact(running.pid()),
+          ports,
+          container == null ? null : container.spec().getHealthcheck());
+    }
+  }
 
   /// Its process could not be started; `reason` is for the user.
   record StartFailed(String reason) implements TaskEvent {}

@@ -89,7 +89,10 @@ public final class TaskMachine {
     if (running != null) {
       // The agent may have died after the start, before saving it.
       return settle(
-          idle.state() == TaskState.TASK_STATE_RUNNING ? idle : started(idle, running, now), now);
+          idle.state() == TaskState.TASK_STATE_RUNNING
+              ? idle.withHealthcheck(running.healthcheck())
+              : started(idle, running, now),
+          now);
     }
     if (TaskStates.isBefore(TaskState.TASK_STATE_STARTING, idle.state())) {
       return settle(
@@ -185,7 +188,10 @@ public final class TaskMachine {
       // The managers gave the task up (its node was away too long) and may have replaced it.
       desired = TaskStates.later(desired, TaskState.TASK_STATE_SHUTDOWN);
     }
-    return task.withAssignment(merged.build()).withDesired(desired);
+    // The managers do not know the image's health check.
+    var container = task.spec().getContainerSpec();
+    var check = task.isStarted() && container.hasHealthcheck() ? container.getHealthcheck() : null;
+    return task.withAssignment(merged.build()).withHealthcheck(check).withDesired(desired);
   }
 
   private static WorkerTask refuse(WorkerTask task, String reason, Instant now) {
@@ -194,7 +200,8 @@ public final class TaskMachine {
         : move(task, TaskState.TASK_STATE_FAILED, "preparing", reason, now);
   }
 
-  private static WorkerTask started(WorkerTask task, TaskEvent.Started started, Instant now) {
+  private static WorkerTask started(WorkerTask before, TaskEvent.Started started, Instant now) {
+    var task = before.withHealthcheck(started.healthcheck());
     // A task with a health check is RUNNING only after a probe has passed.
     var check = task.healthCheck();
     var moved =

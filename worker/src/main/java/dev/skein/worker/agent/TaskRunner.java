@@ -229,8 +229,7 @@ final class TaskRunner {
     try {
       var attached = attach(task);
       var running = runtime(task).start(files.provide(spec(task, attached)));
-      events.accept(
-          task.id(), new TaskEvent.Started(Math.toIntExact(running.pid()), attached.ports()));
+      events.accept(task.id(), TaskEvent.Started.of(running, attached.ports()));
       watch(running);
     } catch (RuntimeRejection | IOException | RuntimeException e) {
       detach(task.id());
@@ -385,9 +384,7 @@ final class TaskRunner {
           network.adopt(running.id(), given);
         }
         adopted.put(
-            running.id(),
-            new Adopted(
-                task(assigned), new TaskEvent.Started(Math.toIntExact(running.pid()), given)));
+            running.id(), new Adopted(task(assigned), TaskEvent.Started.of(running, given)));
       }
     }
     files.retain(adopted.keySet());

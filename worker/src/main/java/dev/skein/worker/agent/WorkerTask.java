@@ -4,6 +4,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
@@ -120,6 +121,16 @@ public record WorkerTask(
 
   WorkerTask withAssignment(AssignedTask newer) {
     return new WorkerTask(newer, status, desired, operation, held, drained, due, gone, health);
+  }
+
+  /// This task with the health check that its image completed; null changes nothing.
+  WorkerTask withHealthcheck(@Nullable Healthcheck check) {
+    if (check == null || check.equals(spec().getContainerSpec().getHealthcheck())) {
+      return this;
+    }
+    var newer = assignment.toBuilder();
+    newer.getSpecBuilder().getContainerSpecBuilder().setHealthcheck(check);
+    return withAssignment(newer.build());
   }
 
   WorkerTask withStatus(TaskStatus newer) {

@@ -51,6 +51,11 @@ public record ContainerOptions(
     return of(ContainerSpec.newBuilder().setImage(image).build());
   }
 
+  /// This container with another spec.
+  public ContainerOptions withSpec(ContainerSpec newSpec) {
+    return new ContainerOptions(newSpec, logDriver, network, binds);
+  }
+
   /// This container with other options for its logs.
   public ContainerOptions withLogDriver(DriverConfig newDriver) {
     return new ContainerOptions(spec, newDriver, network, binds);

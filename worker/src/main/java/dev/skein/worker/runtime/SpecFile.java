@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.disk.CheckedFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -18,7 +20,7 @@ import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// A task's specification on disk, with the boot in which it was prepared: everything that the next
-/// daemon needs to adopt the task. Leaves out [TaskSpec#container], which a started task no longer
+/// daemon needs to adopt the task. Leaves out a container's network and binds, which only its start
 /// needs.
 ///
 /// @param bootId the id of the boot in which the task was prepared
@@ -62,6 +64,12 @@ public record SpecFile(String bootId, TaskSpec spec) {
       out.writeLong(spec.limits().memoryBytes());
       out.writeLong(spec.limits().pids());
       write(out, spec.metadata().toBytes());
+      var options = spec.container();
+      if (options != null) {
+        // Last, because older daemons neither write nor read them.
+        write(out, options.spec().toByteArray());
+        write(out, options.logDriver().toByteArray());
+      }
     }
     return bytes.toByteArray();
   }
@@ -115,7 +123,10 @@ public record SpecFile(String bootId, TaskSpec spec) {
         Duration.ofNanos(in.readLong()),
         new Limits(in.readLong(), in.readLong(), in.readLong()),
         Metadata.of(bytes(in)),
-        null);
+        in.available() == 0
+            ? null
+            : ContainerOptions.of(ContainerSpec.parseFrom(bytes(in)))
+                .withLogDriver(DriverConfig.parseFrom(bytes(in))));
   }
 
   private static void write(DataOutputStream out, String text) throws IOException {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param stopGrace the time between the stop signal and the kill
 /// @param limits the task's resource limits
 /// @param metadata bytes that the runtime keeps for the agent and returns on adoption
-/// @param container a container's own options, or null for a process; also null on adoption
+/// @param container a container's own options, or null for a process
 public record TaskSpec(
     String id,
     List<String> command,

@@ -1,8 +1,8 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
+import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.disk.CheckedFile;
-import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.disk.SetAside;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
@@ -23,11 +23,14 @@ import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.log.LogStream;
+import dev.skein.worker.runtime.log.TaskLog;
+import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessId;
 import dev.skein.worker.runtime.os.ProcessStat;
+import dev.skein.worker.volume.CopyUp;
+import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -36,14 +39,12 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -58,7 +59,6 @@ public final class ContainerRuntime implements TaskRuntime {
   public static final String NAME = "container";
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerRuntime.class);
-  private static final Duration SWEEP_RETRY = Duration.ofSeconds(5);
 
   private final Path tasksDirectory;
 
@@ -77,19 +77,18 @@ public final class ContainerRuntime implements TaskRuntime {
   private final Map<String, Image> fetched = new ConcurrentHashMap<>();
   private final Map<String, Prepared> prepared = new ConcurrentHashMap<>();
   private final Map<String, ContainerTask> tasks = new ConcurrentHashMap<>();
-
-  /// Tasks that an earlier daemon prepared and never started.
-  private final Map<String, TaskDirectory> leftovers = new ConcurrentHashMap<>();
-
+  private final VolumeStore volumes;
+  private final Leftovers leftovers;
   private final AtomicLong joined = new AtomicLong();
   private @Nullable ImageStore images;
 
   /// What a task waits with for its start.
-  private record Prepared(Image image, ContainerUser user, List<Mount> files) {}
+  private record Prepared(Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
 
   private ContainerRuntime(ContainerRuntimeConfig config, InstantSource clock) throws IOException {
     tasksDirectory = config.directory().resolve("tasks");
-    if (Files.exists(tasksDirectory)) {
+    // Containers may outlive their directory.
+    if (Files.exists(tasksDirectory) || Files.exists(config.directory().resolve("socket"))) {
       SetAside.unlessDirectory(tasksDirectory);
     }
     daemonId = config.daemonId();
@@ -101,6 +100,8 @@ public final class ContainerRuntime implements TaskRuntime {
     containment = Containments.detect(group(daemonId));
     logs = new LogKeeper(config.logs(), clock);
     services = new ContainerTask.Services(engine, containment, logs, clock, closed);
+    volumes = new VolumeStore(config.volumes(), clock);
+    leftovers = new Leftovers(tasksDirectory, services, volumes);
   }
 
   private List<Path> sockets(ContainerRuntimeConfig config) {
@@ -126,6 +127,11 @@ public final class ContainerRuntime implements TaskRuntime {
   public static ContainerRuntime open(ContainerRuntimeConfig config, InstantSource clock)
       throws IOException {
     return new ContainerRuntime(config, clock);
+  }
+
+  /// The node's volumes.
+  public VolumeStore volumes() {
+    return volumes;
   }
 
   @Override
@@ -184,7 +190,9 @@ public final class ContainerRuntime implements TaskRuntime {
       var user =
           ContainerUser.resolve(
               whole.user() == null ? "" : whole.user(), options.spec().getGroupsList(), files);
-      prepared.put(spec.id(), new Prepared(image, user, files));
+      var copyUp = new CopyUp(volumes, ContainerUser.layers(files), directory.work());
+      var mounts = new TaskMounts(spec.id(), OciSpec.options(whole).spec(), copyUp);
+      prepared.put(spec.id(), new Prepared(image, user, files, mounts));
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       remove(spec.id());
       throw e;
@@ -199,14 +207,12 @@ public final class ContainerRuntime implements TaskRuntime {
     }
     var directory = directory(spec.id());
     var whole = OciSpec.merge(spec, ready.image);
-    var log = logs.follow(directory.log(), directory.times());
+    var log = follow(directory, spec);
     try {
-      var made =
-          OciSpec.of(
-              whole,
-              ready.user,
-              "/skein/" + group(daemonId) + "/" + spec.id(),
-              HostFiles.write(directory.work(), spec.id(), OciSpec.options(spec)));
+      var options = OciSpec.options(whole);
+      var made = OciSpec.of(whole, ready.user, "/skein/" + group(daemonId) + "/" + spec.id());
+      ready.mounts.apply(
+          made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
       var pid =
           engine.create(
               spec.id(),
@@ -215,6 +221,7 @@ public final class ContainerRuntime implements TaskRuntime {
               ready.files,
               directory.log().resolve(LogStream.STDOUT.fileName()),
               directory.log().resolve(LogStream.STDERR.fileName()));
+      ready.mounts.verify(pid);
       var main = ProcFs.stat(pid).map(ProcessStat::id).orElseGet(() -> new ProcessId(pid, 0));
       // With the ports that it has by now.
       new SpecFile(bootId, whole).write(directory.spec());
@@ -224,11 +231,19 @@ public final class ContainerRuntime implements TaskRuntime {
       tasks.put(spec.id(), task);
       task.watch(unknown);
       return task.view();
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException | RuntimeRejection e) {
       logs.end(log);
       engine.remove(spec.id());
       throw e;
     }
+  }
+
+  private TaskLog follow(TaskDirectory directory, TaskSpec spec) throws IOException {
+    var options = spec.container();
+    return logs.follow(
+        directory.log(),
+        directory.times(),
+        options == null ? DriverConfig.getDefaultInstance() : options.logDriver());
   }
 
   /// Starts a container. If it may run although containerd did not say so, returns why it has to be
@@ -258,7 +273,7 @@ public final class ContainerRuntime implements TaskRuntime {
           continue;
         }
         if (directory.isSilent()) {
-          leftovers.put(directory.id(), directory);
+          leftovers.addUnstarted(directory);
         } else {
           var task = adopt(directory);
           tasks.put(task.id(), task);
@@ -266,7 +281,7 @@ public final class ContainerRuntime implements TaskRuntime {
         }
       }
     }
-    Thread.ofVirtual().name("container-leftovers").start(this::sweep);
+    Thread.ofVirtual().name("container-leftovers").start(leftovers::sweep);
     return found;
   }
 
@@ -287,7 +302,7 @@ public final class ContainerRuntime implements TaskRuntime {
       damage = String.valueOf(e.getMessage());
       LOG.warn("task {} can't be taken over and is ended: {}", directory.id(), damage);
     }
-    var log = logs.follow(directory.log(), directory.times());
+    var log = follow(directory, spec);
     var task = new ContainerTask(spec, directory, pid, log, services);
     if (sameBoot) {
       task.adopt(damage);
@@ -295,47 +310,6 @@ public final class ContainerRuntime implements TaskRuntime {
       task.endWithItsBoot(damage);
     }
     return task;
-  }
-
-  /// Removes what an earlier daemon prepared and never started, and containers without a task.
-  private void sweep() {
-    while (!closed.get()) {
-      try {
-        for (var id : List.copyOf(leftovers.keySet())) {
-          removeLeftover(id);
-        }
-        for (var id : engine.containers()) {
-          if (!Files.exists(directory(id).path())) {
-            LOG.info("removing the container {}, which is no task any more", id);
-            engine.remove(id);
-          }
-        }
-        return;
-      } catch (IOException e) {
-        LOG.debug("leftovers are looked for again", e);
-        LockSupport.parkNanos(SWEEP_RETRY.toNanos());
-      }
-    }
-  }
-
-  /// Removes what an earlier daemon prepared of a task. Returns when it is gone, even if another
-  /// thread removes it.
-  private void removeLeftover(String taskId) throws IOException {
-    try {
-      leftovers.computeIfPresent(
-          taskId,
-          (id, directory) -> {
-            try {
-              engine.remove(id);
-              directory.delete();
-              return null;
-            } catch (IOException e) {
-              throw new UncheckedIOException(e);
-            }
-          });
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
   }
 
   @Override
@@ -375,7 +349,7 @@ public final class ContainerRuntime implements TaskRuntime {
   public void remove(String taskId) throws IOException {
     fetched.remove(taskId);
     prepared.remove(taskId);
-    removeLeftover(taskId);
+    leftovers.removeUnstarted(taskId);
     var directory = directory(taskId);
     if (!Files.exists(directory.path())) {
       return;
@@ -389,8 +363,7 @@ public final class ContainerRuntime implements TaskRuntime {
         throw new IOException("interrupted while removing task " + taskId, e);
       }
     }
-    engine.remove(taskId);
-    directory.delete();
+    leftovers.remove(directory);
     tasks.remove(taskId);
   }
 
@@ -401,21 +374,7 @@ public final class ContainerRuntime implements TaskRuntime {
     // It writes into the directories that go.
     logs.close();
     if (Files.exists(tasksDirectory)) {
-      // A task that was never started has files, and no container.
-      var ids = new HashSet<String>();
-      try (var entries = Files.newDirectoryStream(tasksDirectory)) {
-        entries.forEach(entry -> ids.add(entry.getFileName().toString()));
-      }
-      for (var id : ids) {
-        // Needs no containerd, which may be gone.
-        containment.killAll(id, null, KILL_TIMEOUT);
-      }
-      ids.addAll(engine.containers());
-      for (var id : ids) {
-        engine.remove(id);
-      }
-      engine.purge();
-      FileTree.delete(tasksDirectory);
+      leftovers.purge();
       Files.deleteIfExists(socketNote);
     }
   }

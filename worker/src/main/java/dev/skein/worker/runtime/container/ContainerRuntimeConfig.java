@@ -9,12 +9,18 @@ import java.util.List;
 /// @param directory where the runtime keeps what belongs to its tasks, absolute; made when the
 ///     first
 ///     one comes
+/// @param volumes where the node's volumes are, absolute
 /// @param daemonId separates the daemons of one machine: each has its own namespace in containerd
 /// @param logs how much of the tasks' output is kept
 /// @param sockets where containerd may listen; the first that exists is taken
 /// @param dockerConfig the file with the logins for registries, as `docker login` writes it
 public record ContainerRuntimeConfig(
-    Path directory, String daemonId, LogPolicy logs, List<Path> sockets, Path dockerConfig) {
+    Path directory,
+    Path volumes,
+    String daemonId,
+    LogPolicy logs,
+    List<Path> sockets,
+    Path dockerConfig) {
 
   /// The variable of the daemon's environment that names another socket.
   public static final String SOCKET_VARIABLE = "SKEIN_CONTAINERD";
@@ -30,10 +36,11 @@ public record ContainerRuntimeConfig(
   }
 
   /// The usual configuration.
-  public static ContainerRuntimeConfig of(Path directory, String daemonId) {
+  public static ContainerRuntimeConfig of(Path directory, Path volumes, String daemonId) {
     var socket = System.getenv(SOCKET_VARIABLE);
     return new ContainerRuntimeConfig(
         directory,
+        volumes,
         daemonId,
         LogPolicy.DEFAULT,
         socket == null || socket.isEmpty() ? SOCKETS : List.of(Path.of(socket)),

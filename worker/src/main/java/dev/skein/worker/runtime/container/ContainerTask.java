@@ -4,6 +4,7 @@ import dev.skein.containerd.ProcessRequest;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
@@ -145,7 +146,9 @@ final class ContainerTask {
         if (!e.isNotFound()) {
           throw e;
         }
-        return lost(RESTARTED);
+        // Its processes may have outlived the shim.
+        services.containment().killAll(id(), null, TaskRuntime.KILL_TIMEOUT);
+        return lost("containerd lost the container: its shim was killed, or somebody removed it");
       }
     }
     return noted();

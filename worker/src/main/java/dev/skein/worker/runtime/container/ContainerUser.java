@@ -102,7 +102,7 @@ record ContainerUser(int uid, int gid, Set<Integer> groups) {
   }
 
   /// Where the layers of a root are, the highest first.
-  private static List<Path> layers(List<Mount> files) {
+  static List<Path> layers(List<Mount> files) {
     var layers = new ArrayList<Path>();
     for (var mount : files) {
       if (!mount.getType().equals("overlay")) {

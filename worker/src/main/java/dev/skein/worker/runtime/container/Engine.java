@@ -17,6 +17,8 @@ import dev.skein.containerd.ListContainersResponse;
 import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListLeasesResponse;
 import dev.skein.containerd.ListRequest;
+import dev.skein.containerd.ListSnapshotsRequest;
+import dev.skein.containerd.ListSnapshotsResponse;
 import dev.skein.containerd.Mount;
 import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.PidResponse;
@@ -28,11 +30,13 @@ import dev.skein.containerd.StartResponse;
 import dev.skein.containerd.VersionResponse;
 import dev.skein.containerd.WaitResponse;
 import dev.skein.worker.runtime.Signal;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +49,9 @@ final class Engine implements AutoCloseable {
   private static final Duration DESCRIBE_LIMIT = Duration.ofSeconds(5);
   private static final Duration LEAVE_AGAIN = Duration.ofMillis(50);
   private static final int LEAVE_ATTEMPTS = 100;
+
+  /// Tells the snapshots of containers from those of images.
+  private static final String TASK_LABEL = "skein.task";
 
   private final List<Path> sockets;
   private final String namespace;
@@ -102,6 +109,7 @@ final class Engine implements AutoCloseable {
                 .setKey(id)
                 .setParent(image)
                 .putLabels("containerd.io/gc.root", "true")
+                .putLabels(TASK_LABEL, id)
                 .build(),
             MountsResponse.getDefaultInstance(),
             Containerd.LATER)
@@ -253,6 +261,23 @@ final class Engine implements AutoCloseable {
 
   private void unlessGone(String method, Message request) throws IOException {
     containerd().runUnlessGone(method, request);
+  }
+
+  /// The ids of all tasks that have [#files].
+  List<String> snapshots() throws IOException {
+    var method = "snapshots.v1.Snapshots/List";
+    var request =
+        ListSnapshotsRequest.newBuilder()
+            .setSnapshotter(Containerd.SNAPSHOTTER)
+            .addFilters("labels.\"" + TASK_LABEL + "\"");
+    var ids = new ArrayList<String>();
+    try {
+      containerd().stream(method, request.build(), ListSnapshotsResponse.getDefaultInstance())
+          .forEachRemaining(page -> page.getInfoList().forEach(info -> ids.add(info.getName())));
+    } catch (StatusRuntimeException e) {
+      throw new ContainerdException(method, e);
+    }
+    return ids;
   }
 
   /// The ids of all containers of this daemon.

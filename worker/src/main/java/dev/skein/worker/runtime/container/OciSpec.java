@@ -1,20 +1,23 @@
 package dev.skein.worker.runtime.container;
 
+import static dev.skein.worker.runtime.oci.OciJson.array;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
+import dev.skein.model.ContainerSettings;
+import dev.skein.model.Mounts;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.oci.Confinement;
+import dev.skein.worker.runtime.oci.Init;
+import dev.skein.worker.runtime.oci.OciJson;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,40 +32,12 @@ final class OciSpec {
   private static final long NANOS_PER_CPU = 1_000_000_000;
   private static final String PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-  /// Docker's.
-  private static final List<String> CAPABILITIES =
-      List.of(
-          "CAP_AUDIT_WRITE",
-          "CAP_CHOWN",
-          "CAP_DAC_OVERRIDE",
-          "CAP_FOWNER",
-          "CAP_FSETID",
-          "CAP_KILL",
-          "CAP_MKNOD",
-          "CAP_NET_BIND_SERVICE",
-          "CAP_NET_RAW",
-          "CAP_SETFCAP",
-          "CAP_SETGID",
-          "CAP_SETPCAP",
-          "CAP_SETUID",
-          "CAP_SYS_CHROOT");
-
-  private static final String FIXED = fixed();
-
   /// Whether this kernel counts swap by cgroup.
   private static final boolean SWAP_IS_LIMITED =
       Files.exists(Path.of("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes"))
           || Files.exists(Path.of("/sys/fs/cgroup/cgroup.controllers"));
 
   private OciSpec() {}
-
-  private static String fixed() {
-    try (var source = Objects.requireNonNull(OciSpec.class.getResourceAsStream("container.json"))) {
-      return new String(source.readAllBytes(), StandardCharsets.UTF_8);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
 
   /// The task as its image and its service together have it: command, directory, stop signal and
   /// user are all there afterwards.
@@ -93,7 +68,19 @@ final class OciSpec {
         task.stopGrace(),
         task.limits(),
         task.metadata(),
-        options);
+        checked(options, image));
+  }
+
+  private static ContainerOptions checked(ContainerOptions options, Image image)
+      throws RuntimeRejection {
+    try {
+      var spec = ImageDefaults.fill(options.spec(), image);
+      ContainerSettings.check(spec, options.logDriver());
+      Mounts.check(spec.getMountsList());
+      return options.withSpec(spec);
+    } catch (IllegalArgumentException e) {
+      throw new RuntimeRejection(String.valueOf(e.getMessage()));
+    }
   }
 
   static ContainerOptions options(TaskSpec task) {
@@ -108,10 +95,15 @@ final class OciSpec {
     var environment = new LinkedHashMap<String, String>();
     environment.put("PATH", PATH);
     environment.put("HOSTNAME", HostFiles.hostname(task.id(), options(task)));
+    if (options(task).spec().getTty()) {
+      environment.put("TERM", "xterm");
+    }
     for (var variable : image.list("Env")) {
       var parts = variable.split("=", 2);
       environment.put(parts[0], parts.length > 1 ? parts[1] : "");
     }
+    // A name without a value unsets the image's variable.
+    options(task).spec().getEnvList().forEach(environment::remove);
     environment.putAll(task.env());
     return environment;
   }
@@ -129,39 +121,37 @@ final class OciSpec {
     }
   }
 
-  /// The whole specification.
+  /// The specification, without the task's mounts.
   ///
   /// @param task as [#merge] returned it
   /// @param cgroup the path below the top of each hierarchy
-  /// @param files what the container finds in `/etc` instead of the image's
-  static JsonObject of(
-      TaskSpec task, ContainerUser user, String cgroup, List<ContainerOptions.Bind> files) {
-    var spec = JsonParser.parseString(FIXED).getAsJsonObject();
+  static JsonObject of(TaskSpec task, ContainerUser user, String cgroup)
+      throws RuntimeRejection, IOException {
+    var spec = OciJson.base();
     spec.addProperty("hostname", HostFiles.hostname(task.id(), options(task)));
-    var process = spec.getAsJsonObject("process");
-    fill(process, task, user);
-    for (var set : List.of("bounding", "effective", "permitted")) {
-      process.getAsJsonObject("capabilities").add(set, array(CAPABILITIES));
-    }
-    for (var file : options(task).withBinds(files).binds()) {
-      var mount = new JsonObject();
-      mount.addProperty("destination", file.target());
-      mount.addProperty("type", "bind");
-      mount.addProperty("source", file.source().toString());
-      mount.add("options", array(List.of("rbind", "rprivate", file.readOnly() ? "ro" : "rw")));
-      spec.getAsJsonArray("mounts").add(mount);
-    }
+    fill(spec.getAsJsonObject("process"), task, user);
+    Confinement.apply(options(task).spec(), spec);
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);
-    var network = options(task).network();
+    connect(linux, options(task));
+    limit(linux.getAsJsonObject("resources"), task.limits());
+    return spec;
+  }
+
+  private static void connect(JsonObject linux, ContainerOptions options) {
+    var sysctls = new JsonObject();
+    var network = options.network();
     if (network != null) {
       var namespace = new JsonObject();
       namespace.addProperty("type", "network");
       namespace.addProperty("path", network.namespace().toString());
       linux.getAsJsonArray("namespaces").add(namespace);
+      // As in Docker, every user may listen on port 80, and ping.
+      sysctls.addProperty("net.ipv4.ip_unprivileged_port_start", "0");
+      sysctls.addProperty("net.ipv4.ping_group_range", "0 2147483647");
     }
-    limit(linux.getAsJsonObject("resources"), task.limits());
-    return spec;
+    options.spec().getSysctlsMap().forEach(sysctls::addProperty);
+    linux.add("sysctl", sysctls);
   }
 
   private static void fill(JsonObject process, TaskSpec task, ContainerUser user) {
@@ -172,7 +162,9 @@ final class OciSpec {
     user.groups().forEach(groups::add);
     account.add("additionalGids", groups);
     process.add("user", account);
-    process.add("args", array(task.command()));
+    var container = options(task).spec();
+    process.addProperty("terminal", container.getTty());
+    process.add("args", array(container.getInit() ? Init.around(task.command()) : task.command()));
     process.add(
         "env",
         array(task.env().entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList()));
@@ -186,6 +178,7 @@ final class OciSpec {
   static JsonObject joined(JsonObject spec, List<String> command, String variable) {
     var process = spec.getAsJsonObject("process").deepCopy();
     process.add("args", array(command));
+    process.addProperty("terminal", false);
     process.getAsJsonArray("env").add(variable);
     return process;
   }
@@ -211,11 +204,5 @@ final class OciSpec {
       pids.addProperty("limit", limits.pids());
       resources.add("pids", pids);
     }
-  }
-
-  private static JsonArray array(Collection<String> texts) {
-    var array = new JsonArray();
-    texts.forEach(array::add);
-    return array;
   }
 }

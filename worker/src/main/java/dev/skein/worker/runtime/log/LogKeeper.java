@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.log;
 
+import dev.skein.proto.v1.DriverConfig;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
 import java.nio.file.FileSystems;
@@ -67,7 +68,13 @@ public final class LogKeeper implements AutoCloseable {
   /// @param directory where the task writes `stdout` and `stderr`
   /// @param indexDirectory where the keeper records times; a different directory
   public TaskLog follow(Path directory, Path indexDirectory) throws IOException {
-    var log = new TaskLog(directory, indexDirectory, policy, clock);
+    return follow(directory, indexDirectory, DriverConfig.getDefaultInstance());
+  }
+
+  /// The same for a task whose log options may ask for another size.
+  public TaskLog follow(Path directory, Path indexDirectory, DriverConfig driver)
+      throws IOException {
+    var log = new TaskLog(directory, indexDirectory, policy.with(driver), clock);
     observeUnseen(log);
     running.add(log);
     watch(log);

@@ -75,6 +75,7 @@ final class ContainerLab {
   ContainerRuntimeConfig config() {
     return new ContainerRuntimeConfig(
         directory.resolve("tasks"),
+        directory.resolve("volumes"),
         daemonId,
         LogPolicy.DEFAULT,
         List.of(containerd.socket()),

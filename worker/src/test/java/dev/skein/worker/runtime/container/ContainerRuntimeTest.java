@@ -248,7 +248,12 @@ class ContainerRuntimeTest {
     Files.writeString(directory.resolve("tasks"), "no directory");
     var config =
         new ContainerRuntimeConfig(
-            directory, lab.daemonId + "-2", usual.logs(), usual.sockets(), usual.dockerConfig());
+            directory,
+            usual.volumes(),
+            lab.daemonId + "-2",
+            usual.logs(),
+            usual.sockets(),
+            usual.dockerConfig());
     try (var runtime = ContainerRuntime.open(config, InstantSource.system())) {
       assertThat(runtime.adopt()).isEmpty();
     }

@@ -1,0 +1,66 @@
+package dev.skein.worker.disk;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.util.ArrayList;
+
+/// Paths in directories whose links a stranger has made, such as images and volumes.
+public final class ConfinedPaths {
+
+  /// Linux's limit.
+  private static final int LINKS_MAX = 40;
+
+  private ConfinedPaths() {}
+
+  /// Follows links as if `root` were `/`. The result lies in `root` and need not exist.
+  public static Path resolve(Path root, String path) throws IOException {
+    var rest = new ArrayList<Path>();
+    Path.of(path).forEach(rest::add);
+    var at = root;
+    var links = 0;
+    while (!rest.isEmpty()) {
+      var next = at.resolve(rest.removeFirst()).normalize();
+      if (!next.startsWith(root) || next.equals(root)) {
+        at = root;
+      } else if (!Files.isSymbolicLink(next)) {
+        at = next;
+      } else if (++links > LINKS_MAX) {
+        throw new IOException(path + ": too many levels of symbolic links");
+      } else {
+        var link = Files.readSymbolicLink(next);
+        for (var i = 0; i < link.getNameCount(); i++) {
+          rest.add(i, link.getName(i));
+        }
+        at = link.isAbsolute() ? root : at;
+      }
+    }
+    return at;
+  }
+
+  /// The device and inode of a result of [#resolve]. Follows no link, not even one that appears
+  /// meanwhile.
+  public static Object fileKey(Path root, Path resolved) throws IOException {
+    try (var directory = Files.newDirectoryStream(root)) {
+      return fileKey(
+          (SecureDirectoryStream<Path>) directory,
+          resolved.equals(root) ? Path.of(".") : root.relativize(resolved));
+    }
+  }
+
+  private static Object fileKey(SecureDirectoryStream<Path> directory, Path path)
+      throws IOException {
+    if (path.getNameCount() == 1) {
+      return directory
+          .getFileAttributeView(path, BasicFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+          .readAttributes()
+          .fileKey();
+    }
+    try (var inner = directory.newDirectoryStream(path.getName(0), LinkOption.NOFOLLOW_LINKS)) {
+      return fileKey(inner, path.subpath(1, path.getNameCount()));
+    }
+  }
+}

@@ -1,0 +1,146 @@
+package dev.skein.worker.runtime.container;
+
+import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.volume.VolumeStore;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Removes what tasks leave on the node. A task's directory is made first and removed last, so a
+/// container, snapshot, cgroup or hold on a volume without one belongs to nobody. Looks only into
+/// this daemon's own namespace and cgroup. Thread-safe; calls block.
+final class Leftovers {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
+  private static final Duration RETRY = Duration.ofSeconds(5);
+
+  private final Path tasksDirectory;
+  private final ContainerTask.Services services;
+  private final Engine engine;
+  private final VolumeStore volumes;
+
+  /// Tasks that an earlier daemon prepared and never started.
+  private final Map<String, TaskDirectory> unstarted = new ConcurrentHashMap<>();
+
+  Leftovers(Path tasksDirectory, ContainerTask.Services services, VolumeStore volumes) {
+    this.tasksDirectory = tasksDirectory;
+    this.services = services;
+    this.volumes = volumes;
+    engine = services.engine();
+  }
+
+  void addUnstarted(TaskDirectory directory) {
+    unstarted.put(directory.id(), directory);
+  }
+
+  /// Removes what an earlier daemon prepared of a task. Returns when it is gone, even if another
+  /// thread removes it.
+  void removeUnstarted(String taskId) throws IOException {
+    try {
+      unstarted.computeIfPresent(
+          taskId,
+          (_, directory) -> {
+            try {
+              remove(directory);
+              return null;
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+  }
+
+  /// Removes everything of a task, with its anonymous volumes.
+  void remove(TaskDirectory directory) throws IOException {
+    removeContainer(directory.id());
+    volumes.release(directory.id()::equals);
+    directory.delete();
+  }
+
+  private void removeContainer(String id) throws IOException {
+    engine.remove(id);
+    // containerd does this too, unless it has lost the container.
+    services.containment().killAll(id, null, TaskRuntime.KILL_TIMEOUT);
+    services.containment().remove(id);
+  }
+
+  /// Removes what a crash left, and tries again until it is gone or the runtime is closed.
+  void sweep() {
+    while (!services.closed().get() && !swept()) {
+      LockSupport.parkNanos(RETRY.toNanos());
+    }
+  }
+
+  private boolean swept() {
+    try {
+      var all = true;
+      for (var id : traces()) {
+        all &= swept(id);
+      }
+      volumes.release(this::isNoTask);
+      return all;
+    } catch (IOException e) {
+      LOG.debug("leftovers are looked for again", e);
+      return false;
+    }
+  }
+
+  private boolean swept(String id) {
+    try {
+      if (unstarted.containsKey(id)) {
+        removeUnstarted(id);
+      } else if (isNoTask(id)) {
+        LOG.info("removing the container {}, which is no task any more", id);
+        removeContainer(id);
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.debug("the leftovers of {} are removed later", id, e);
+      return false;
+    }
+  }
+
+  private boolean isNoTask(String id) {
+    return !Files.exists(tasksDirectory.resolve(id));
+  }
+
+  private Set<String> traces() throws IOException {
+    var ids = new HashSet<>(unstarted.keySet());
+    ids.addAll(engine.containers());
+    ids.addAll(engine.snapshots());
+    ids.addAll(services.containment().traces().taskIds());
+    return ids;
+  }
+
+  /// Ends and removes all containers, the images and the namespace. Named volumes stay.
+  void purge() throws IOException {
+    var ids = new HashSet<String>();
+    try (var entries = Files.newDirectoryStream(tasksDirectory)) {
+      entries.forEach(entry -> ids.add(entry.getFileName().toString()));
+    }
+    for (var id : ids) {
+      // Needs no containerd, which may be gone.
+      services.containment().killAll(id, null, TaskRuntime.KILL_TIMEOUT);
+    }
+    volumes.release(_ -> true);
+    ids.addAll(traces());
+    for (var id : ids) {
+      removeContainer(id);
+    }
+    engine.purge();
+    FileTree.delete(tasksDirectory);
+  }
+}

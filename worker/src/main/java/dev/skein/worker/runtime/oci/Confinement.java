@@ -1,0 +1,143 @@
+package dev.skein.worker.runtime.oci;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.skein.model.ContainerSettings;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.DeviceMapping;
+import dev.skein.proto.v1.Ulimit;
+import dev.skein.worker.runtime.RuntimeRejection;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// What a container may do: capabilities, system calls, AppArmor, ulimits and devices.
+public final class Confinement {
+
+  /// Docker's.
+  private static final List<String> CAPABILITIES =
+      List.of(
+          "CAP_AUDIT_WRITE",
+          "CAP_CHOWN",
+          "CAP_DAC_OVERRIDE",
+          "CAP_FOWNER",
+          "CAP_FSETID",
+          "CAP_KILL",
+          "CAP_MKNOD",
+          "CAP_NET_BIND_SERVICE",
+          "CAP_NET_RAW",
+          "CAP_SETFCAP",
+          "CAP_SETGID",
+          "CAP_SETPCAP",
+          "CAP_SETUID",
+          "CAP_SYS_CHROOT");
+
+  // Parts of a file's mode; see inode(7).
+  private static final int FILE_TYPE = 0170000;
+  private static final int CHARACTER_DEVICE = 0020000;
+  private static final int BLOCK_DEVICE = 0060000;
+
+  private Confinement() {}
+
+  /// Writes the container's rights into its OCI specification.
+  ///
+  /// @throws RuntimeRejection for an unreadable seccomp profile, or a device that the node lacks
+  public static void apply(ContainerSpec container, JsonObject spec)
+      throws RuntimeRejection, IOException {
+    var process = spec.getAsJsonObject("process");
+    var linux = spec.getAsJsonObject("linux");
+    var capabilities = capabilities(container);
+    for (var set : List.of("bounding", "effective", "permitted")) {
+      process.getAsJsonObject("capabilities").add(set, OciJson.array(capabilities));
+    }
+    var privileges = container.getPrivileges();
+    process.addProperty("noNewPrivileges", privileges.getNoNewPrivileges());
+    if (!privileges.getSeccomp().getMode().equals("unconfined")) {
+      linux.add("seccomp", Seccomp.of(privileges.getSeccomp(), capabilities));
+    }
+    if (!privileges.getAppArmor().getMode().equals("disabled") && AppArmor.IS_LOADED) {
+      process.addProperty("apparmorProfile", AppArmor.PROFILE);
+    }
+    // Also 0, where that is allowed: the container would inherit containerd's protection.
+    if (container.getOomScoreAdj() != 0 || Host.CAPABILITIES.contains("CAP_SYS_RESOURCE")) {
+      process.addProperty("oomScoreAdj", container.getOomScoreAdj());
+    }
+    spec.getAsJsonObject("root").addProperty("readonly", container.getReadOnly());
+    var limits = new JsonArray();
+    container.getUlimitsList().forEach(limit -> limits.add(rlimit(limit)));
+    process.add("rlimits", limits);
+    linux.add("devices", new JsonArray());
+    for (var device : container.getDevicesList()) {
+      allow(device, linux);
+    }
+  }
+
+  /// Docker's rules: a name beats `ALL`, and otherwise adding beats dropping.
+  private static Set<String> capabilities(ContainerSpec container) {
+    var added =
+        container.getCapabilityAddList().stream().map(ContainerSettings::capability).toList();
+    var dropped =
+        container.getCapabilityDropList().stream().map(ContainerSettings::capability).toList();
+    var result = new TreeSet<String>();
+    if (added.contains(ContainerSettings.ALL)) {
+      result.addAll(Host.CAPABILITIES);
+    } else if (!dropped.contains(ContainerSettings.ALL)) {
+      result.addAll(CAPABILITIES);
+    }
+    result.removeAll(dropped);
+    result.addAll(added);
+    result.remove(ContainerSettings.ALL);
+    return result;
+  }
+
+  private static JsonObject rlimit(Ulimit limit) {
+    // Linux refuses more open files than that, and "unlimited" too.
+    var most = unsigned(limit.getName().equals("nofile") ? Host.openFilesMax() : -1);
+    var json = new JsonObject();
+    json.addProperty("type", "RLIMIT_" + limit.getName().toUpperCase(Locale.ROOT));
+    json.addProperty("soft", unsigned(limit.getSoft()).min(most));
+    json.addProperty("hard", unsigned(limit.getHard()).min(most));
+    return json;
+  }
+
+  private static BigInteger unsigned(long number) {
+    return new BigInteger(Long.toUnsignedString(number));
+  }
+
+  private static void allow(DeviceMapping device, JsonObject linux)
+      throws RuntimeRejection, IOException {
+    var path = Path.of(device.getPathOnHost());
+    var mode = Files.exists(path) ? (int) Files.getAttribute(path, "unix:mode") : 0;
+    var node = new JsonObject();
+    node.addProperty(
+        "type",
+        switch (mode & FILE_TYPE) {
+          case CHARACTER_DEVICE -> "c";
+          case BLOCK_DEVICE -> "b";
+          default -> throw new RuntimeRejection(path + " is no device on this node");
+        });
+    // See makedev(3).
+    var number = (long) Files.getAttribute(path, "unix:rdev");
+    node.addProperty("major", (number >> 8) & 0xfff);
+    node.addProperty("minor", (number & 0xff) | ((number >> 12) & 0xfff00));
+
+    var rule = node.deepCopy();
+    rule.addProperty("allow", true);
+    rule.addProperty(
+        "access", device.getCgroupPermissions().isEmpty() ? "rwm" : device.getCgroupPermissions());
+    linux.getAsJsonObject("resources").getAsJsonArray("devices").add(rule);
+
+    node.addProperty(
+        "path",
+        device.getPathInContainer().isEmpty() ? path.toString() : device.getPathInContainer());
+    node.addProperty("fileMode", mode & ~FILE_TYPE);
+    node.addProperty("uid", (int) Files.getAttribute(path, "unix:uid"));
+    node.addProperty("gid", (int) Files.getAttribute(path, "unix:gid"));
+    linux.getAsJsonArray("devices").add(node);
+  }
+}

@@ -1,0 +1,190 @@
+package dev.skein.worker.runtime.oci;
+
+import com.google.gson.JsonObject;
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.worker.disk.ConfinedPaths;
+import dev.skein.worker.runtime.ContainerOptions.Bind;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.volume.CopyUp;
+import dev.skein.worker.volume.FileSystemSource;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// The mounts of one container. runc makes them in the container's own mount namespace, so they end
+/// with it.
+public final class TaskMounts {
+
+  /// The first kernel that can make the mounts below a bind mount read-only.
+  private static final String RECURSIVE_READ_ONLY = "5.12";
+
+  private final ContainerSpec container;
+  private final Map<MountSpec, FileSystemSource> volumes = new HashMap<>();
+
+  /// Makes and fills the task's volumes. The task keeps them until the store releases it.
+  public TaskMounts(String taskId, ContainerSpec container, CopyUp copyUp) throws IOException {
+    this.container = container;
+    for (var mount : container.getMountsList()) {
+      if (mount.getType() != MountType.MOUNT_TYPE_VOLUME) {
+        continue;
+      }
+      var options = mount.getVolumeOptions();
+      var request =
+          CreateVolumeRequest.newBuilder()
+              .setName(mount.getSource())
+              .putAllLabels(options.getLabelsMap())
+              .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
+      var volume = copyUp.store().create(request.build(), taskId);
+      if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
+        copyUp.fill(volume, mount.getTarget());
+      }
+      volumes.put(mount, FileSystemSource.of(volume));
+    }
+  }
+
+  /// Writes the mounts into an OCI specification, outer ones first.
+  ///
+  /// @param defaults give way to the service's mounts
+  /// @param overrides replace the service's mounts
+  /// @throws RuntimeRejection if the node lacks a source
+  public void apply(JsonObject spec, List<Bind> defaults, List<Bind> overrides)
+      throws RuntimeRejection, IOException {
+    var wanted = new ArrayList<MountSpec>();
+    defaults.forEach(bind -> wanted.add(asMount(bind)));
+    wanted.addAll(container.getMountsList());
+    overrides.forEach(bind -> wanted.add(asMount(bind)));
+    if (container.getInit()) {
+      wanted.add(asMount(Init.bind()));
+    }
+    var byTarget = new TreeMap<Path, MountSpec>();
+    wanted.forEach(mount -> byTarget.put(Path.of(mount.getTarget()).normalize(), mount));
+    var mounts = spec.getAsJsonArray("mounts").asList();
+    mounts.removeIf(
+        fixed -> {
+          var target = Path.of(fixed.getAsJsonObject().get("destination").getAsString());
+          return byTarget.keySet().stream().anyMatch(target::startsWith);
+        });
+    for (var entry : byTarget.entrySet()) {
+      mounts.add(json(entry.getKey(), entry.getValue()));
+      if (entry.getValue().getBindOptions().getPropagation().endsWith("shared")) {
+        spec.getAsJsonObject("linux").addProperty("rootfsPropagation", "rshared");
+      }
+    }
+  }
+
+  private static MountSpec asMount(Bind bind) {
+    return MountSpec.newBuilder()
+        .setSource(bind.source().toString())
+        .setTarget(bind.target())
+        .setReadOnly(bind.readOnly())
+        .build();
+  }
+
+  private JsonObject json(Path target, MountSpec mount) throws RuntimeRejection, IOException {
+    var volume = volumes.get(mount);
+    var source =
+        volume != null
+            ? part(volume, mount)
+            : Mounts.type(mount) == MountType.MOUNT_TYPE_TMPFS ? tmpfs(mount) : bind(mount);
+    var options = OciJson.array(source.options());
+    if (mount.getReadOnly()) {
+      options.add("ro");
+    }
+    var json = new JsonObject();
+    json.addProperty("destination", target.toString());
+    json.addProperty("type", source.type());
+    json.addProperty("source", source.device());
+    json.add("options", options);
+    return json;
+  }
+
+  private static FileSystemSource bind(MountSpec mount) throws RuntimeRejection, IOException {
+    var given = mount.getBindOptions();
+    var source = Path.of(mount.getSource());
+    if (!Files.exists(source)) {
+      if (!given.getCreateMountpoint()) {
+        throw new RuntimeRejection(
+            "invalid mount config for type \"bind\": bind source path does not exist: " + source);
+      }
+      Files.createDirectories(source);
+    }
+    var options = new ArrayList<String>();
+    options.add(given.getNonRecursive() ? "bind" : "rbind");
+    // A private copy of `/` would keep the mounts of other containers alive.
+    var usual = source.getNameCount() == 0 ? "rslave" : "rprivate";
+    options.add(given.getPropagation().isEmpty() ? usual : given.getPropagation());
+    if (mount.getReadOnly() && !given.getReadOnlyNonRecursive() && Files.isDirectory(source)) {
+      if (Host.hasKernel(RECURSIVE_READ_ONLY)) {
+        options.add("rro");
+      } else if (given.getReadOnlyForceRecursive()) {
+        throw new RuntimeRejection("bind-recursive=readonly needs Linux " + RECURSIVE_READ_ONLY);
+      }
+    }
+    return new FileSystemSource("bind", source.toString(), options);
+  }
+
+  private static FileSystemSource tmpfs(MountSpec mount) {
+    var given = mount.getTmpfsOptions();
+    var options = new ArrayList<>(List.of("nosuid", "nodev", "noexec"));
+    if (given.getSizeBytes() > 0) {
+      options.add("size=" + given.getSizeBytes());
+    }
+    if (given.getMode() > 0) {
+      options.add("mode=" + Integer.toOctalString(given.getMode()));
+    }
+    return new FileSystemSource("tmpfs", "tmpfs", options);
+  }
+
+  /// The volume, or the part of it that the mount's subpath names.
+  private static FileSystemSource part(FileSystemSource volume, MountSpec mount)
+      throws RuntimeRejection, IOException {
+    var subpath = mount.getVolumeOptions().getSubpath();
+    if (subpath.isEmpty()) {
+      return volume;
+    }
+    if (!volume.isBind()) {
+      throw new RuntimeRejection(
+          "a volume of type " + volume.type() + " takes no subpath: make it part of the device");
+    }
+    var part = ConfinedPaths.resolve(Path.of(volume.device()).normalize(), subpath);
+    if (!Files.exists(part)) {
+      throw new RuntimeRejection("volume " + mount.getSource() + " has no subpath " + subpath);
+    }
+    return new FileSystemSource(volume.type(), part.toString(), volume.options());
+  }
+
+  /// Checks that each mounted subpath lies in its volume: another container may have replaced it by
+  /// a link just before runc mounted it.
+  ///
+  /// @param pid the container's first process, which has not executed its command yet
+  public void verify(long pid) throws IOException {
+    var root = Path.of("/proc", Long.toString(pid), "root");
+    for (var entry : volumes.entrySet()) {
+      var mount = entry.getKey();
+      var subpath = mount.getVolumeOptions().getSubpath();
+      if (!subpath.isEmpty()
+          && !fileKey(Path.of(entry.getValue().device()).normalize(), subpath)
+              .equals(fileKey(root, mount.getTarget()))) {
+        throw new IOException(
+            "subpath "
+                + subpath
+                + " of volume "
+                + mount.getSource()
+                + " changed while it was mounted");
+      }
+    }
+  }
+
+  private static Object fileKey(Path root, String path) throws IOException {
+    return ConfinedPaths.fileKey(root, ConfinedPaths.resolve(root, path));
+  }
+}

@@ -1,0 +1,214 @@
+package dev.skein.worker.volume;
+
+import dev.skein.model.Mounts;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.Volume;
+import dev.skein.worker.disk.CheckedFile;
+import dev.skein.worker.disk.FileTree;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+
+/// The node's volumes. Only the files hold their state:
+///
+/// | below `NAME/` | |
+/// |---|---|
+/// | `volume` | its description; written last and removed last |
+/// | `_data/` | its content, unless driver options name another place |
+/// | `users/` | a file for each task that has it, running or ended |
+///
+/// The daemon mounts nothing here, so removing a volume never touches a device's or server's files.
+/// Thread-safe; calls block, but only those for the same volume wait for each other.
+public final class VolumeStore {
+
+  /// Docker's label for volumes without a name of the user's.
+  static final String ANONYMOUS = "com.docker.volume.anonymous";
+
+  private static final int DESCRIPTION_BYTES_MAX = 64 << 10;
+  private static final int ANONYMOUS_NAME_BYTES = 32;
+
+  private final Path root;
+  private final InstantSource clock;
+  private final SecureRandom random = new SecureRandom();
+  private final Map<String, CompletableFuture<String>> busy = new ConcurrentHashMap<>();
+
+  /// Work on one volume.
+  interface Work<T> {
+    T run() throws IOException;
+  }
+
+  /// @param root absolute; made with the first volume
+  public VolumeStore(Path root, InstantSource clock) {
+    this.root = root;
+    this.clock = clock;
+  }
+
+  /// Runs `work` while nobody else changes the volume. Not reentrant.
+  <T> T exclusively(String name, Work<T> work) throws IOException {
+    var turn = new CompletableFuture<String>();
+    var before = busy.put(name, turn);
+    try {
+      if (before != null) {
+        before.join();
+      }
+      return work.run();
+    } finally {
+      busy.remove(name, turn);
+      turn.complete(name);
+    }
+  }
+
+  /// The volume of that name, made now if there is none.
+  ///
+  /// @param taskId keeps the volume until [#release]; "" for no task
+  /// @throws IllegalArgumentException for an invalid name, driver or option
+  public Volume create(CreateVolumeRequest request, String taskId) throws IOException {
+    var wanted = described(request);
+    var name = wanted.getName();
+    return exclusively(
+        name,
+        () -> {
+          var directory = root.resolve(name);
+          if (!Files.exists(directory.resolve("volume"))) {
+            // Volumes may hold set-uid programs, and their options passwords.
+            makeDirectory(root, "rwx------");
+            makeDirectory(directory.resolve("_data"), "rwxr-xr-x");
+            CheckedFile.write(
+                directory.resolve("volume"), wanted.toByteArray(), !request.getName().isEmpty());
+          }
+          var volume = get(name);
+          if (!taskId.isEmpty()) {
+            // Only the task that made an anonymous volume takes it along.
+            Files.writeString(
+                Files.createDirectories(directory.resolve("users")).resolve(taskId),
+                request.getName().isEmpty() ? "owner" : "");
+          }
+          return volume;
+        });
+  }
+
+  private Volume described(CreateVolumeRequest request) {
+    if (request.getSerializedSize() > DESCRIPTION_BYTES_MAX) {
+      throw new IllegalArgumentException(
+          "a volume's labels and options exceed the limit of 64 KiB");
+    }
+    Mounts.checkDriver(request.getDriver(), request.getDriverOptsMap());
+    var volume =
+        Volume.newBuilder()
+            .setName(request.getName())
+            .setDriver(Mounts.DRIVER)
+            .setScope("local")
+            .setCreatedAt(Times.timestamp(clock.instant()))
+            .putAllLabels(request.getLabelsMap())
+            .putAllOptions(request.getDriverOptsMap());
+    if (request.getName().isEmpty()) {
+      var bytes = new byte[ANONYMOUS_NAME_BYTES];
+      random.nextBytes(bytes);
+      volume.setName(HexFormat.of().formatHex(bytes)).putLabels(ANONYMOUS, "");
+    }
+    Mounts.checkName(volume.getName());
+    return volume.build();
+  }
+
+  private static void makeDirectory(Path path, String permissions) throws IOException {
+    if (!Files.isDirectory(path)) {
+      Files.setPosixFilePermissions(
+          Files.createDirectories(path), PosixFilePermissions.fromString(permissions));
+    }
+  }
+
+  /// Throws [NoSuchFileException] if the node has no such volume.
+  public Volume get(String name) throws IOException {
+    var file = existing(name).resolve("volume");
+    try {
+      return Volume.parseFrom(CheckedFile.read(file)).toBuilder()
+          .setName(name)
+          .setMountpoint(file.resolveSibling("_data").toString())
+          .build();
+    } catch (IOException e) {
+      throw new IOException(
+          "volume %s is damaged (%s): delete the file %s and create the volume again; its data stays"
+              .formatted(name, e.getMessage(), file),
+          e);
+    }
+  }
+
+  private boolean exists(String name) {
+    return Mounts.isName(name) && Files.exists(root.resolve(name).resolve("volume"));
+  }
+
+  private Path existing(String name) throws NoSuchFileException {
+    if (!exists(name)) {
+      throw new NoSuchFileException("get " + name + ": no such volume");
+    }
+    return root.resolve(name);
+  }
+
+  /// The names of all volumes, sorted.
+  public List<String> names() throws IOException {
+    return entries(root).stream().filter(this::exists).toList();
+  }
+
+  /// The tasks that have the volume.
+  List<String> users(String name) throws IOException {
+    return entries(root.resolve(name).resolve("users"));
+  }
+
+  static List<String> entries(Path directory) throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+  }
+
+  /// Removes a volume with its data unless tasks have it, and returns those tasks.
+  List<String> removeUnlessUsed(String name) throws IOException {
+    return exclusively(
+        name,
+        () -> {
+          var directory = existing(name);
+          var users = users(name);
+          if (users.isEmpty()) {
+            delete(directory);
+          }
+          return users;
+        });
+  }
+
+  private static void delete(Path directory) throws IOException {
+    FileTree.delete(directory.resolve("_data"));
+    FileTree.delete(directory);
+  }
+
+  /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.
+  public void release(Predicate<String> gone) throws IOException {
+    for (var name : names()) {
+      for (var taskId : users(name)) {
+        if (gone.test(taskId)) {
+          exclusively(name, () -> gone.test(taskId) && release(name, taskId));
+        }
+      }
+    }
+  }
+
+  private boolean release(String name, String taskId) throws IOException {
+    var mark = root.resolve(name).resolve("users").resolve(taskId);
+    if (users(name).equals(List.of(taskId)) && Files.size(mark) > 0) {
+      delete(root.resolve(name));
+      return true;
+    }
+    return Files.deleteIfExists(mark);
+  }
+}

@@ -157,13 +157,13 @@ class DockerCliTest {
                 "service",
                 "create",
                 "-d",
-                "--mount",
-                "type=volume,target=/x",
+                "--credential-spec",
+                "file://account.json",
                 "--name",
                 "a",
                 "skein/process",
                 "true"))
-        .contains("TaskTemplate.ContainerSpec.Mounts is not supported yet");
+        .contains("only Windows containers have credential specs");
     assertThat(
             docker.fails("service", "create", "-d", "--network", "front", "skein/process", "true"))
         .contains("network front not found");

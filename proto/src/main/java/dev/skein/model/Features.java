@@ -109,6 +109,15 @@ public final class Features {
     };
   }
 
+  /// The lowest level that knows everything in a message. Walks the whole message.
+  public static int needs(Message message) {
+    var level = BASE;
+    while (level < PROGRAM && beyond(level, message) != null) {
+      level++;
+    }
+    return level;
+  }
+
   /// The level that introduced the field.
   public static int needs(FieldDescriptor field) {
     return known(field.getOptions().getExtension(Options.needs).getNumber());

@@ -53,6 +53,8 @@ public sealed interface Command {
     NETWORKS,
     /// Services.
     SERVICES,
+    /// Volumes.
+    VOLUMES,
     /// Configs.
     CONFIGS,
     /// Secrets.

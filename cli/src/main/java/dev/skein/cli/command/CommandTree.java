@@ -20,6 +20,7 @@ final class CommandTree {
             new Entry("service", "Manage services", ServiceCommands::group),
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
+            new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
             new Entry("task", "Inspect tasks", TaskInspection::group),
             new Entry(
                 "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),

@@ -126,6 +126,7 @@ final class CompletionCommand {
     return switch (leaf.naming()) {
       case NOTHING -> List.of();
       case WORDS -> leaf.words();
+      case VOLUMES -> fromDaemon(context, "/volumes", "Name");
       case NODES -> fromDaemon(context, "/nodes", "Description.Hostname");
       case NETWORKS -> fromDaemon(context, "/networks", "Name");
       case SERVICES -> fromDaemon(context, "/services", "Spec.Name");
@@ -144,7 +145,11 @@ final class CompletionCommand {
   private static Iterable<String> fromDaemon(CommandContext context, String target, String path) {
     TreeSet<String> names = new TreeSet<>();
     try (EngineClient client = context.client(ANSWER_SECONDS)) {
-      for (JsonElement object : client.list(target)) {
+      // Docker wraps only this list in an object.
+      for (JsonElement object :
+          target.equals("/volumes")
+              ? Json.array(client.object(target), "Volumes")
+              : client.list(target)) {
         names.add(Json.text(object, path));
       }
     } catch (IOException noDaemon) {

@@ -63,6 +63,7 @@ final class ServiceFlags {
     flags.add(CONSTRAINT);
     flags.add(PREFERENCE);
     flags.addAll(PlacementFlags.create());
+    flags.addAll(ContainerFlags.create());
     flags.addAll(common());
     flags.add(DETACH);
     flags.add(QUIET);
@@ -90,6 +91,7 @@ final class ServiceFlags {
     flags.addAll(FileFlags.update());
     flags.addAll(ScheduleFlags.update());
     flags.addAll(PlacementFlags.update());
+    flags.addAll(ContainerFlags.update());
     flags.addAll(common());
     flags.add(Flag.bool("force", (char) 0, "Replace all tasks although nothing has changed"));
     flags.add(Flag.bool("rollback", (char) 0, "Go back to the previous specification"));

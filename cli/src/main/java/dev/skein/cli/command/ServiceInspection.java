@@ -81,6 +81,7 @@ final class ServiceInspection {
     sheet.innerIf("Max Concurrent", Json.text(mode, "ReplicatedJob.MaxConcurrent"));
     sheet.innerIf("Total Completions", Json.text(mode, "ReplicatedJob.TotalCompletions"));
     sheet.innerIf("Max Unavailable", Json.text(service, "Spec.MaxUnavailable"));
+    sheet.innerIf("Volume Roaming", Json.text(service, "Spec.VolumeRoaming"));
     if (Json.at(service, "JobStatus") != null) {
       sheet.heading("JobStatus");
       sheet.inner("Iteration", Json.text(service, "JobStatus.JobIteration.Index"));
@@ -148,6 +149,7 @@ final class ServiceInspection {
     sheet.innerIf("User", Json.text(container, "User"));
     sheet.innerIf("StopSignal", Json.text(container, "StopSignal"));
     duration("StopGracePeriod", container, "StopGracePeriod", sheet);
+    ContainerSheet.show(template, sheet);
     healthcheck(Json.object(container, "Healthcheck"), sheet);
     JsonObject restart = Json.object(template, "RestartPolicy");
     if (!restart.isEmpty()) {

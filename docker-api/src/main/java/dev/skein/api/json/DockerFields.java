@@ -6,30 +6,15 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Fields of Docker's API that Skein doesn't support yet, so that refusals can tell them from
 /// misspelt ones.
 final class DockerFields {
   private static final Map<String, Set<String>> FIELDS =
       Map.of(
-          "skein.v1.ContainerSpec",
-          lower(
-              "CapabilityAdd",
-              "CapabilityDrop",
-              "DNSConfig",
-              "Hosts",
-              "Init",
-              "Isolation",
-              "Mounts",
-              "OomScoreAdj",
-              "OpenStdin",
-              "Privileges",
-              "ReadOnly",
-              "Sysctls",
-              "TTY",
-              "Ulimits"),
           "skein.v1.TaskSpec",
-          lower("LogDriver", "NetworkAttachmentSpec", "PluginSpec"),
+          lower("NetworkAttachmentSpec", "PluginSpec"),
           "skein.v1.ConfigSpec",
           lower("Driver"),
           "skein.v1.ConfigReference",
@@ -45,7 +30,20 @@ final class DockerFields {
           "skein.v1.InitRequest",
           lower("AutoLockManagers"));
 
+  /// Fields that Skein leaves out on purpose, with the reason.
+  private static final Map<String, String> REASONS =
+      Map.of(
+          "skein.v1.ContainerSpec.isolation", "only Windows has other isolations than the default",
+          "skein.v1.Privileges.credentialspec", "only Windows containers have credential specs",
+          "skein.v1.Privileges.selinuxcontext", "containers get no SELinux labels",
+          "skein.v1.TmpfsOptions.options", "a tmpfs takes only a size and a mode",
+          "skein.v1.CreateVolumeRequest.clustervolumespec", "there are no volume plugins");
+
   private DockerFields() {}
+
+  static @Nullable String reason(String message, String field) {
+    return REASONS.get(message + "." + field.toLowerCase(Locale.ROOT));
+  }
 
   private static Set<String> lower(String... names) {
     return Set.of(

@@ -42,8 +42,13 @@ record MessageShape(List<Field> fields, Map<String, Field> byName) {
           "skein.v1.ServiceStatus.desired_tasks",
           "skein.v1.ServiceStatus.running_tasks",
           "skein.v1.TaskSpec.force_update",
+          "skein.v1.Ulimit.hard",
+          "skein.v1.Ulimit.soft",
           "skein.v1.UpdateConfig.max_failure_ratio",
-          "skein.v1.Version.index");
+          "skein.v1.Version.index",
+          "skein.v1.Volume.labels",
+          "skein.v1.Volume.options",
+          "skein.v1.VolumeList.volumes");
 
   /// One field.
   ///

@@ -55,6 +55,10 @@ final class ProtoJsonReader {
     if (saysNothing(value) || DockerFields.isDefault(message, name, value)) {
       return;
     }
+    var reason = DockerFields.reason(message, name);
+    if (reason != null) {
+      throw badRequest(path + " is not supported: " + reason);
+    }
     if (DockerFields.isKnown(message, name)) {
       throw badRequest(path + " is not supported yet: leave it out (got " + shown(value) + ")");
     }

@@ -37,6 +37,7 @@ public final class RouteTable {
             new ConfigRoutes(client, Kinds.SECRET).routes(),
             new EventRoutes(client, node, clock).routes(),
             new StatsRoutes(client).routes(),
+            new VolumeRoutes(node).routes(),
             new RearrangeRoutes(client).routes(),
             new LaterRoutes().routes(),
             new SkeinRoutes(config, client, node, host, clock).routes())

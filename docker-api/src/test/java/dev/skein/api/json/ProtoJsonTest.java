@@ -74,7 +74,7 @@ class ProtoJsonTest {
     assertThat(
             spec("""
             {"A":null,"B":false,"C":0,"D":"","E":[],"F":{},"G":{"H":[{"I":0.0}]},
-             "TaskTemplate":{"ContainerSpec":{"DNSConfig":{},"Init":false,
+             "TaskTemplate":{"ContainerSpec":{"Other":{},
               "Isolation":"default","Secrets":null}}}
             """)
                 .getTaskTemplate()
@@ -91,9 +91,9 @@ class ProtoJsonTest {
         "{'Foo':1} | unknown field Foo: leave it out or check its spelling",
         "{'TaskTemplate':{'ContainerSpec':{'Foo':'x'}}} | unknown field"
             + " TaskTemplate.ContainerSpec.Foo: leave it out or check its spelling",
-        "{'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Target':'/x'}]}}} |"
-            + " TaskTemplate.ContainerSpec.Mounts is not supported yet: leave it out (got a list of"
-            + " 1)",
+        "{'TaskTemplate':{'ContainerSpec':{'Isolation':'hyperv'}}} |"
+            + " TaskTemplate.ContainerSpec.Isolation is not supported: only Windows has other"
+            + " isolations than the default",
         "{'TaskTemplate':{'ContainerSpec':{'Env':['A=b',3]}}} |"
             + " TaskTemplate.ContainerSpec.Env[1]: expected a string, got 3",
         "{'TaskTemplate':{'ContainerSpec':{'Env':[null]}}} |"

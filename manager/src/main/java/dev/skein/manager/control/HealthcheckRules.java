@@ -2,8 +2,10 @@ package dev.skein.manager.control;
 
 import static dev.skein.manager.control.Rejection.invalid;
 
+import dev.skein.manager.plan.TaskContent;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.ServiceSpec;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -16,9 +18,30 @@ final class HealthcheckRules {
 
   private HealthcheckRules() {}
 
+  /// A container may leave the test to its image.
+  static void check(ServiceSpec spec) throws Rejection {
+    var check = spec.getTaskTemplate().getContainerSpec().getHealthcheck();
+    if (check.getTestCount() == 0 && !TaskContent.isProcess(spec.getTaskTemplate())) {
+      checkTimes(check);
+    } else {
+      check(check, spec.getEndpointSpec());
+    }
+  }
+
   /// @param endpoint the service's ports; a probe without a port uses the first
   /// @throws Rejection naming the first problem
   static void check(Healthcheck check, EndpointSpec endpoint) throws Rejection {
+    checkTimes(check);
+    if (check.getTestCount() == 0) {
+      if (!check.equals(Healthcheck.getDefaultInstance())) {
+        throw invalid("Healthcheck: there is no test to make: give one of %s", KINDS);
+      }
+      return;
+    }
+    checkTest(check.getTest(0), check.getTestList().subList(1, check.getTestCount()), endpoint);
+  }
+
+  private static void checkTimes(Healthcheck check) throws Rejection {
     Durations.checkZeroOrAtLeast("health-interval", check.getInterval(), SpecLimits.PROBE_MIN);
     Durations.checkZeroOrAtLeast("health-timeout", check.getTimeout(), SpecLimits.PROBE_MIN);
     Durations.checkZeroOrAtLeast(
@@ -29,13 +52,6 @@ final class HealthcheckRules {
           "health-retries %d must be between 0 (for the default of 3) and %d",
           check.getRetries(), SpecLimits.PROBE_RETRIES);
     }
-    if (check.getTestCount() == 0) {
-      if (!check.equals(Healthcheck.getDefaultInstance())) {
-        throw invalid("Healthcheck: there is no test to make: give one of %s", KINDS);
-      }
-      return;
-    }
-    checkTest(check.getTest(0), check.getTestList().subList(1, check.getTestCount()), endpoint);
   }
 
   private static void checkTest(String kind, List<String> words, EndpointSpec endpoint)

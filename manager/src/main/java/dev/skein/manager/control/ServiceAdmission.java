@@ -32,6 +32,7 @@ import dev.skein.state.Limits;
 import dev.skein.state.Revisions;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Validates changes to services. Specs are stored as the user wrote them.
 final class ServiceAdmission {
@@ -43,7 +44,8 @@ final class ServiceAdmission {
 
   Admitted create(ClusterState state, CreateServiceRequest request, String id, Instant now)
       throws Rejection {
-    var spec = ServiceNetworks.resolved(state, request.getSpec());
+    var spec =
+        ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(request.getSpec()));
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     TaskSpecRules.checkChange(TaskSpec.getDefaultInstance(), spec.getTaskTemplate());
@@ -87,7 +89,10 @@ final class ServiceAdmission {
             : request.getSpec();
     var spec =
         ServiceNetworks.resolved(
-            state, request.getRollback() ? Updates.previousSpec(service) : given);
+            state,
+            request.getRollback()
+                ? Updates.previousSpec(service)
+                : ContainerRules.withoutEmptySettings(given));
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);
@@ -121,7 +126,11 @@ final class ServiceAdmission {
   }
 
   private static List<String> warnings(ServiceSpec spec) {
-    return PlacementRules.warnings(spec.getTaskTemplate().getPlacement());
+    var task = spec.getTaskTemplate();
+    return Stream.concat(
+            PlacementRules.warnings(task.getPlacement()).stream(),
+            ContainerRules.warnings(task).stream())
+        .toList();
   }
 
   Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {

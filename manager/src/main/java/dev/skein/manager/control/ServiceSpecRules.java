@@ -7,6 +7,7 @@ import dev.skein.manager.cron.CronException;
 import dev.skein.manager.cron.CronSchedule;
 import dev.skein.manager.plan.Endpoints;
 import dev.skein.manager.plan.Jobs;
+import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.template.TaskTemplates;
 import dev.skein.model.Mode;
 import dev.skein.model.template.TemplateException;
@@ -48,8 +49,8 @@ final class ServiceSpecRules {
     checkMode(spec);
     TaskSpecRules.check(spec.getTaskTemplate());
     checkTemplates(spec);
-    HealthcheckRules.check(
-        spec.getTaskTemplate().getContainerSpec().getHealthcheck(), spec.getEndpointSpec());
+    ContainerRules.check(spec);
+    HealthcheckRules.check(spec);
     if (spec.hasUpdateConfig()) {
       checkUpdate("update", spec.getUpdateConfig());
     }
@@ -64,7 +65,12 @@ final class ServiceSpecRules {
 
   private static void checkTemplates(ServiceSpec spec) throws Rejection {
     try {
-      TaskTemplates.check(spec.getTaskTemplate().getContainerSpec(), spec.getLabelsMap());
+      var container = spec.getTaskTemplate().getContainerSpec();
+      TaskTemplates.check(
+          TaskContent.isProcess(spec.getTaskTemplate())
+              ? container
+              : TaskTemplates.withoutForeignArguments(container),
+          spec.getLabelsMap());
     } catch (TemplateException wrong) {
       throw invalid("ContainerSpec: %s", String.valueOf(wrong.getMessage()));
     }

@@ -51,7 +51,7 @@ final class TaskSpecRules {
               "TaskSpec: unknown runtime '%s': use %s or %s",
               spec.getRuntime(), TaskContent.PROCESS, TaskContent.CONTAINER);
     }
-    checkContainer(spec.getContainerSpec());
+    checkContainer(spec.getContainerSpec(), TaskContent.isProcess(spec));
     checkResources(spec.getResources());
     checkRestart(spec.getRestartPolicy());
     PlacementRules.check(spec.getPlacement());
@@ -98,7 +98,7 @@ final class TaskSpecRules {
     }
   }
 
-  private static void checkContainer(ContainerSpec spec) throws Rejection {
+  private static void checkContainer(ContainerSpec spec, boolean isProcess) throws Rejection {
     ServiceSpecRules.checkLabels("container", spec.getLabelsMap());
     if (spec.getCommandCount() + spec.getArgsCount() > SpecLimits.ARGUMENTS) {
       throw invalid(
@@ -112,7 +112,10 @@ final class TaskSpecRules {
     }
     for (var variable : spec.getEnvList()) {
       var equals = variable.indexOf('=');
-      if (equals <= 0 || variable.indexOf(0) >= 0) {
+      // In a container, a bare name unsets the image's variable.
+      if (equals == 0
+          || (equals < 0 && (isProcess || variable.isEmpty()))
+          || variable.indexOf(0) >= 0) {
         // The value may be a secret: only the name is shown.
         var name = equals < 0 ? variable : variable.substring(0, equals);
         throw invalid("ContainerSpec: invalid environment variable '%s': must be NAME=value", name);

@@ -14,6 +14,7 @@ import dev.skein.manager.restart.EvictPlanner;
 import dev.skein.manager.restart.RestartPlanner;
 import dev.skein.manager.schedule.SchedulePlanner;
 import dev.skein.manager.update.UpdatePlanner;
+import dev.skein.manager.volume.ClaimPlanner;
 import dev.skein.model.Features;
 import dev.skein.state.IdSource;
 import java.util.List;
@@ -29,6 +30,7 @@ public final class Planners {
     var tasks = new TaskFactory(ids);
     return List.of(
         new FeaturePlanner(Features.PROGRAM),
+        new ClaimPlanner(),
         new AllocatePlanner(),
         new AddressPlanner(),
         new RunPlanner(),

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.FileTarget;
 import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.Ulimit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -35,7 +37,7 @@ import java.util.function.Function;
 /// | counter of forced updates | yes |
 /// | placement | only if a task may not stay on its node, as in Docker |
 /// | restart policy | no: the managers apply the new one at once |
-/// | a default written out, the order of environment variables | no |
+/// | a default written out, the order of variables, mounts, ulimits or hosts | no |
 /// | the service's labels, replicas, update and rollback configuration | no |
 public final class TaskContent {
   /// The runtime of tasks that are host processes.
@@ -97,13 +99,19 @@ public final class TaskContent {
         spec.toBuilder()
             .clearEnv()
             .addAllEnv(environment(spec.getEnvList()))
+            .clearMounts()
+            .addAllMounts(sorted(spec.getMountsList(), MountSpec::getTarget))
+            .clearUlimits()
+            .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
+            .clearHosts()
+            .addAllHosts(sorted(spec.getHostsList(), line -> line))
             .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
     // Docker's client lists them in no fixed order.
     content.clearSecrets().addAllSecrets(byTarget(spec.getSecretsList(), SecretReference::getFile));
     content.clearConfigs().addAllConfigs(byTarget(spec.getConfigsList(), ConfigReference::getFile));
     if (Defaults.hasHealthcheck(spec)) {
       content.setHealthcheck(Defaults.healthcheck(spec.getHealthcheck()));
-    } else if (spec.getHealthcheck().getTestCount() == 0) {
+    } else if (spec.getHealthcheck().getSerializedSize() == 0) {
       content.clearHealthcheck();
     }
     return content.build();
@@ -113,6 +121,10 @@ public final class TaskContent {
     return references.stream()
         .sorted(Comparator.comparing(file.andThen(FileTarget::getName)))
         .toList();
+  }
+
+  private static <T> List<T> sorted(List<T> all, Function<T, String> key) {
+    return all.stream().sorted(Comparator.comparing(key)).toList();
   }
 
   private static ContainerSpec process(ContainerSpec spec) {

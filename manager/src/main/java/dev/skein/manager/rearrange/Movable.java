@@ -2,6 +2,7 @@ package dev.skein.manager.rearrange;
 
 import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.Slot;
+import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
@@ -16,9 +17,11 @@ final class Movable {
   private Movable() {}
 
   /// Whether the service's replicas may be moved at all. Tasks of global services belong to their
-  /// nodes.
+  /// nodes, and so do replicas with local volumes.
   static boolean isMovable(Service service) {
-    return !service.getPendingDelete() && Defaults.isReplicated(service.getSpec());
+    return !service.getPendingDelete()
+        && Defaults.isReplicated(service.getSpec())
+        && !VolumeHomes.binds(service);
   }
 
   /// Whether a task on another node may take over from this one now.

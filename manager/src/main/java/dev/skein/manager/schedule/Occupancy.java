@@ -11,7 +11,6 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -19,6 +18,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The resources used on all nodes, and the tasks that wait for a node. Derived from a state, and
@@ -110,11 +110,10 @@ final class Occupancy {
   }
 
   /// The tasks of a group that wait for a node, by slot; looked up during the iteration.
-  Iterator<Task> tasks(NodeUse.Group group) {
+  Stream<Task> tasks(NodeUse.Group group) {
     return waiting.getOrDefault(group, Collections.emptySortedSet()).stream()
         .map(each -> state.task(each.taskId()))
-        .filter(Objects::nonNull)
-        .iterator();
+        .filter(Objects::nonNull);
   }
 
   NodeUse of(String nodeId) {
@@ -222,7 +221,11 @@ final class Occupancy {
   /// Kept from the first use on, so that a task gives back what it took. Only the placement may
   /// change, and that reserves nothing.
   Requirements requirementsOf(Task task, ClusterState at) {
-    return requirements.computeIfAbsent(group(task), group -> Requirements.of(revision(group, at)));
+    return requirementsOf(group(task), at);
+  }
+
+  Requirements requirementsOf(NodeUse.Group group, ClusterState at) {
+    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at)));
   }
 
   /// The revision that applies to a group: the current one if it only changes the placement.

@@ -34,8 +34,12 @@ public final class PlacementReasons {
   public List<NodeRefusal> refusals(Task task) {
     var requirements = occupancy.requirementsOf(task, state);
     var refusals = new ArrayList<NodeRefusal>();
+    var home = requirements.homes(state, task.getServiceId()).get(task.getSlot());
     for (var node : candidates(task)) {
-      var refusal = requirements.refusalOf(node);
+      var refusal =
+          home != null && !home.node().getId().equals(node.getId())
+              ? Refusal.VOLUME
+              : requirements.refusalOf(node);
       if (refusal == null) {
         refusal = occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
       }
@@ -77,6 +81,10 @@ public final class PlacementReasons {
               : "the node is paused";
       case RUNTIME ->
           "the node cannot run the runtime " + requirements.runtime() + why(node, requirements);
+      case OUTDATED -> "its program would ignore settings of the service: update skein there";
+      case VOLUME ->
+          "the replica's volume is on another node; --volume-roaming lets it start here without its"
+              + " data";
       case RESOURCES ->
           "insufficient resources: " + occupancy.of(node.getId()).shortage(node, requirements);
       case CONSTRAINTS -> "the constraint '" + requirements.violated(node) + "' does not hold";

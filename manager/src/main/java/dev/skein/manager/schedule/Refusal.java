@@ -6,6 +6,8 @@ public enum Refusal {
   NOT_READY("not ready"),
   NOT_AVAILABLE("not available for new tasks"),
   RUNTIME("cannot run"),
+  OUTDATED("skein is too old for the service"),
+  VOLUME("volume missing"),
   RESOURCES("insufficient resources"),
   CONSTRAINTS("scheduling constraints not satisfied"),
   PLATFORM("unsupported platform"),
@@ -26,7 +28,15 @@ public enum Refusal {
     return switch (this) {
       case NOT_READY, NOT_AVAILABLE -> count + " " + text;
       case RUNTIME -> "runtime " + runtime + " not available on " + count;
-      case RESOURCES, CONSTRAINTS, PLATFORM, NETWORK, HOST_PORT, MAX_REPLICAS, STARTING ->
+      case OUTDATED,
+          VOLUME,
+          RESOURCES,
+          CONSTRAINTS,
+          PLATFORM,
+          NETWORK,
+          HOST_PORT,
+          MAX_REPLICAS,
+          STARTING ->
           text + " on " + count;
     };
   }

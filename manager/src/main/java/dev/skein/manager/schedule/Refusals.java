@@ -7,6 +7,8 @@ import java.util.stream.Collectors;
 
 /// Counts the nodes that each filter refused.
 final class Refusals {
+  static final String NO_NODE = "no suitable node";
+
   private final String runtime;
   private final Map<Refusal, Integer> counts = new EnumMap<>(Refusal.class);
 
@@ -21,11 +23,6 @@ final class Refusals {
 
   /// Explains the refusals to users, the most frequent first: `no suitable node (insufficient
   /// resources on 2 nodes; 1 node not ready)`.
-  String text() {
-    return text("no suitable node");
-  }
-
-  /// The same explanation with another beginning.
   ///
   /// @param outcome the beginning: the result of the refusals
   String text(String outcome) {

@@ -1,6 +1,8 @@
 package dev.skein.manager.schedule;
 
 import dev.skein.manager.plan.TaskContent;
+import dev.skein.manager.volume.VolumeHomes;
+import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;
@@ -12,6 +14,7 @@ import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.SpecRevision;
+import dev.skein.state.ClusterState;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -23,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
 /// @param maxReplicasPerNode 0 for no limit
 /// @param placement the placement as written, for explanations and for its strategy
+/// @param featureLevel the lowest level of a program that understands the whole revision
+/// @param volumes the volumes that tie a replica to its node
 public record Requirements(
     String runtime,
     @Nullable List<Constraint> constraints,
@@ -32,7 +37,9 @@ public record Requirements(
     List<NetworkAttachmentConfig> networks,
     List<String> spreadOver,
     long maxReplicasPerNode,
-    Placement placement) {
+    Placement placement,
+    int featureLevel,
+    List<String> volumes) {
   /// Aliases of architectures, with the names used for comparisons.
   private static final Map<String, String> ARCHITECTURES =
       Map.of("amd64", "x86_64", "arm64", "aarch64");
@@ -51,7 +58,14 @@ public record Requirements(
             .map(preference -> preference.getSpread().getSpreadDescriptor())
             .toList(),
         placement.getMaxReplicas(),
-        placement);
+        placement,
+        Features.needs(revision),
+        VolumeHomes.volumesOf(task));
+  }
+
+  /// The nodes to which a service's replicas must return, by slot.
+  Map<Integer, VolumeHomes.Home> homes(ClusterState state, String serviceId) {
+    return VolumeHomes.of(state, state.service(serviceId), volumes, this::constraintsHold);
   }
 
   /// The number of generic resources of a kind that a task needs.
@@ -96,6 +110,9 @@ public record Requirements(
     }
     if (!hasRuntime(node)) {
       return Refusal.RUNTIME;
+    }
+    if (Features.level(node) < featureLevel) {
+      return Refusal.OUTDATED;
     }
     if (networkLack(node) != null) {
       return Refusal.NETWORK;

@@ -3,9 +3,11 @@ package dev.skein.manager.schedule;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Lineage;
+import dev.skein.manager.plan.NodeNames;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Slot;
+import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
@@ -24,6 +26,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// Finds a node for every waiting task. Tasks of one revision of a service are placed together: the
 /// nodes are filtered once for all of them, and each task then costs one step in a heap. When no
@@ -106,11 +109,20 @@ public final class SchedulePlanner implements Planner {
         return;
       }
       var before = placements.size();
-      var tasks = occupancy.tasks(group);
+      var homes = occupancy.requirementsOf(group, state).homes(state, group.serviceId());
+      if (!homes.isEmpty()) {
+        // First, so that other replicas do not take their room.
+        occupancy
+            .tasks(group)
+            .takeWhile(task -> task.getSlot() <= VolumeHomes.SLOT_MAX)
+            .forEach(task -> placeAtHome(task, homes.get(task.getSlot())));
+      }
+      var tasks =
+          occupancy.tasks(group).filter(task -> !homes.containsKey(task.getSlot())).iterator();
       while (tasks.hasNext()) {
         var task = tasks.next();
         if (!task.getNodeId().isEmpty()) {
-          placeOnItsNode(task, occupancy.requirementsOf(task, state));
+          placeOn(state.node(task.getNodeId()), task, Refusals.NO_NODE);
           continue;
         }
         placeAnywhere(group, task, tasks, share);
@@ -121,10 +133,22 @@ public final class SchedulePlanner implements Planner {
       shares.used(placements.size() - before);
     }
 
-    /// Places a global service's task on its own node, once there is room.
-    private void placeOnItsNode(Task task, Requirements requirements) {
+    private void placeAtHome(Task task, VolumeHomes.@Nullable Home home) {
+      if (home != null) {
+        placeOn(
+            home.node(),
+            task,
+            "waiting for node %s, which has its volume %s"
+                .formatted(NodeNames.of(home.node()), home.volume()));
+      }
+    }
+
+    /// Places a task on the only node that it may have, once there is room.
+    ///
+    /// @param otherwise begins the explanation while it waits
+    private void placeOn(@Nullable Node node, Task task, String otherwise) {
+      var requirements = occupancy.requirementsOf(task, state);
       var refusals = new Refusals(requirements.runtime());
-      var node = state.node(task.getNodeId());
       var refusal = node == null ? Refusal.NOT_READY : requirements.refusalOf(node);
       if (node != null && refusal == null) {
         refusal = occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
@@ -133,7 +157,7 @@ public final class SchedulePlanner implements Planner {
         assign(task, node);
       } else if (refusal != null) {
         refusals.add(refusal);
-        explain(task, requirements, refusals);
+        explain(task, requirements, refusals, otherwise);
       }
     }
 
@@ -169,7 +193,7 @@ public final class SchedulePlanner implements Planner {
                 ? null
                 : candidates.take(each -> hasRoom(each, group, requirements, refusals));
         if (node == null) {
-          explain(task, requirements, refusals);
+          explain(task, requirements, refusals, Refusals.NO_NODE);
           return;
         }
         assign(task, node);
@@ -235,11 +259,9 @@ public final class SchedulePlanner implements Planner {
               .build());
     }
 
-    private void explain(Task task, Requirements requirements, Refusals refusals) {
+    private void explain(Task task, Requirements requirements, Refusals refusals, String outcome) {
       var reason =
-          waitsForTheOldOne(task, requirements)
-              ? refusals.text(besideTheOldOne(task))
-              : refusals.text();
+          refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome);
       if (!task.getStatus().getErr().equals(reason)) {
         plan.observe(
             task,

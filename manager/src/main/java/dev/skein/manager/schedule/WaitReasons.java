@@ -7,6 +7,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 
 /// Explains why tasks wait that no node has heard of yet. All tasks of a service wait for its
 /// ports, and all of one revision for any suitable node; there may be 100,000 of them. So planners
@@ -18,6 +19,8 @@ public final class WaitReasons {
 
   private final ClusterState state;
   private final Map<NodeUse.Group, String> reasons = new HashMap<>();
+  private final Occupancy occupancy = new Occupancy();
+  private final Map<NodeUse.Group, Set<Integer>> slotsWithHome = new HashMap<>();
 
   public WaitReasons(ClusterState state) {
     this.state = state;
@@ -51,11 +54,20 @@ public final class WaitReasons {
   }
 
   /// Whether the task waits for ports or for any suitable node. A global service's task has its own
-  /// node from the start.
-  private static boolean isWaiting(Task task) {
+  /// node from the start, and a replica with a volume its own reason.
+  private boolean isWaiting(Task task) {
     return Lineage.wasNeverAssigned(task)
         && TaskStates.wantsToRun(task)
-        && (waitsForPorts(task) || task.getNodeId().isEmpty());
+        && (waitsForPorts(task) || (task.getNodeId().isEmpty() && !hasHome(task)));
+  }
+
+  private boolean hasHome(Task task) {
+    return slotsWithHome
+        .computeIfAbsent(
+            Occupancy.group(task),
+            group ->
+                occupancy.requirementsOf(group, state).homes(state, group.serviceId()).keySet())
+        .contains(task.getSlot());
   }
 
   private static boolean waitsForPorts(Task task) {

@@ -5,6 +5,7 @@ import com.google.gson.JsonPrimitive;
 import dev.skein.model.template.Template;
 import dev.skein.model.template.TemplateException;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -16,8 +17,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
-/// Expands the templates in a task's environment, host name, directory, command and arguments.
+/// Expands the templates in a task's environment, host name, directory, command, arguments and
+/// mounts.
 ///
 /// The manager expands them when it sends a task to its node: all values are in the replicated
 /// state, nodes don't need labels that only templates use, and a node runs, stores and shows
@@ -42,6 +45,13 @@ public final class TaskTemplates {
     texts.addAll(spec.getEnvList());
     texts.add(spec.getHostname());
     texts.add(spec.getDir());
+    for (var mount : spec.getMountsList()) {
+      texts.add(mount.getSource());
+      texts.add(mount.getTarget());
+      texts.add(mount.getVolumeOptions().getSubpath());
+      texts.addAll(mount.getVolumeOptions().getLabelsMap().values());
+      texts.addAll(mount.getVolumeOptions().getDriverConfig().getOptionsMap().values());
+    }
     return texts;
   }
 
@@ -139,10 +149,61 @@ public final class TaskTemplates {
     container.clearEnv().addAllEnv(values.in(spec.getContainerSpec().getEnvList()));
     container.setHostname(values.in(container.getHostname()));
     container.setDir(values.in(container.getDir()));
+    container.clearMounts().addAllMounts(values.inMounts(spec.getContainerSpec()));
     return spec.toBuilder().setContainerSpec(container).build();
   }
 
+  /// A service's mounts as a task might get them, for checking.
+  public static List<MountSpec> sampleMounts(ServiceSpec spec) {
+    var node = Node.newBuilder().setId("NODE");
+    node.getDescriptionBuilder()
+        .setHostname("HOSTNAME")
+        .getPlatformBuilder()
+        .setOs("OS")
+        .setArchitecture("ARCHITECTURE");
+    var context =
+        context(
+            Service.newBuilder().setId("SERVICE").setSpec(spec).build(),
+            node.build(),
+            Task.newBuilder().setId("TASK").setSlot(1).build());
+    return new Values(context).inMounts(spec.getTaskTemplate().getContainerSpec());
+  }
+
+  /// The spec without the arguments that are no templates of ours. Docker expands none, so images
+  /// such as Traefik take templates of their own there; they reach the program as written.
+  public static ContainerSpec withoutForeignArguments(ContainerSpec spec) {
+    var values =
+        new Values(
+            context(
+                Service.getDefaultInstance(),
+                Node.getDefaultInstance(),
+                Task.getDefaultInstance()));
+    var ours =
+        Stream.concat(spec.getCommandList().stream(), spec.getArgsList().stream())
+            .filter(text -> !values.in(text).equals(text));
+    return spec.toBuilder().clearCommand().clearArgs().addAllArgs(ours.toList()).build();
+  }
+
   private record Values(JsonObject context) {
+    List<MountSpec> inMounts(ContainerSpec spec) {
+      return spec.getMountsList().stream().map(this::inMount).toList();
+    }
+
+    private MountSpec inMount(MountSpec mount) {
+      var filled =
+          mount.toBuilder().setSource(in(mount.getSource())).setTarget(in(mount.getTarget()));
+      if (mount.hasVolumeOptions()) {
+        var given = mount.getVolumeOptions();
+        var options = filled.getVolumeOptionsBuilder().setSubpath(in(given.getSubpath()));
+        given.getLabelsMap().forEach((key, value) -> options.putLabels(key, in(value)));
+        given
+            .getDriverConfig()
+            .getOptionsMap()
+            .forEach((key, value) -> options.getDriverConfigBuilder().putOptions(key, in(value)));
+      }
+      return filled.build();
+    }
+
     List<String> in(List<String> texts) {
       return texts.stream().map(this::in).toList();
     }
@@ -154,7 +215,7 @@ public final class TaskTemplates {
       try {
         return expand(text, context);
       } catch (TemplateException unreadable) {
-        // Admission refuses invalid templates. If another version accepted one, keep its text.
+        // A container's own template, or one that another version accepted.
         return text;
       }
     }

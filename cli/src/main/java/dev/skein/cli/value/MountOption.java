@@ -1,0 +1,115 @@
+package dev.skein.cli.value;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/// The value of `--mount`, as in Docker: `type=volume,source=data,target=/data,readonly`.
+public final class MountOption {
+
+  private MountOption() {}
+
+  /// The mount as the API's JSON. The daemon judges its paths and names.
+  ///
+  /// @throws IllegalArgumentException for an unknown key, an unreadable value or a missing target
+  public static JsonObject parse(String text) {
+    JsonObject mount = new JsonObject();
+    mount.addProperty("Type", "volume");
+    for (String field : fields(text)) {
+      KeyValue pair = KeyValue.parse(field);
+      set(mount, pair.key().toLowerCase(Locale.ROOT), pair.value());
+    }
+    if (Json.text(mount, "Target").isEmpty()) {
+      throw new IllegalArgumentException("target is required");
+    }
+    String source = Json.text(mount, "Source");
+    if (Json.text(mount, "Type").equals("bind") && source.startsWith(".")) {
+      mount.addProperty("Source", Path.of(source).toAbsolutePath().normalize().toString());
+    }
+    return mount;
+  }
+
+  /// Splits at commas. A field that begins with a double quote may hold them, as in CSV.
+  private static List<String> fields(String text) {
+    List<String> fields = new ArrayList<>();
+    StringBuilder field = new StringBuilder();
+    for (String part : text.split(",", -1)) {
+      field.append(part);
+      boolean quoted = field.indexOf("\"") == 0;
+      if (quoted && (field.length() == 1 || !part.endsWith("\""))) {
+        field.append(',');
+        continue;
+      }
+      fields.add(
+          quoted ? field.substring(1, field.length() - 1).replace("\"\"", "\"") : field.toString());
+      field.setLength(0);
+    }
+    if (!field.isEmpty()) {
+      throw new IllegalArgumentException("a quote is not closed");
+    }
+    return fields;
+  }
+
+  private static void set(JsonObject mount, String key, String value) {
+    switch (key) {
+      case "type" -> mount.addProperty("Type", value.toLowerCase(Locale.ROOT));
+      case "source", "src" -> mount.addProperty("Source", value);
+      case "target", "dst", "destination" -> mount.addProperty("Target", value);
+      case "readonly", "ro" -> mount.addProperty("ReadOnly", isOn(key, value));
+      case "consistency" -> mount.addProperty("Consistency", value);
+      case "bind-propagation" -> Json.make(mount, "BindOptions").addProperty("Propagation", value);
+      case "bind-nonrecursive" ->
+          Json.make(mount, "BindOptions").addProperty("NonRecursive", isOn(key, value));
+      case "bind-create-src" ->
+          Json.make(mount, "BindOptions").addProperty("CreateMountpoint", isOn(key, value));
+      case "bind-recursive" -> recursion(Json.make(mount, "BindOptions"), value);
+      case "volume-nocopy" ->
+          Json.make(mount, "VolumeOptions").addProperty("NoCopy", isOn(key, value));
+      case "volume-subpath" -> Json.make(mount, "VolumeOptions").addProperty("Subpath", value);
+      case "volume-label" -> put(Json.make(mount, "VolumeOptions.Labels"), value);
+      case "volume-driver" ->
+          Json.make(mount, "VolumeOptions.DriverConfig").addProperty("Name", value);
+      case "volume-opt" -> put(Json.make(mount, "VolumeOptions.DriverConfig.Options"), value);
+      case "tmpfs-size" ->
+          Json.make(mount, "TmpfsOptions").addProperty("SizeBytes", Quantity.bytes(value));
+      case "tmpfs-mode" -> Json.make(mount, "TmpfsOptions").addProperty("Mode", mode(value));
+      default ->
+          throw new IllegalArgumentException(
+              "unknown key '" + key + "': want for example type=volume,source=data,target=/data");
+    }
+  }
+
+  private static void recursion(JsonObject options, String value) {
+    switch (value) {
+      case "enabled", "disabled" -> options.addProperty("NonRecursive", value.equals("disabled"));
+      case "writable" -> options.addProperty("ReadOnlyNonRecursive", true);
+      case "readonly" -> options.addProperty("ReadOnlyForceRecursive", true);
+      default ->
+          throw new IllegalArgumentException(
+              "bind-recursive must be enabled, disabled, writable or readonly");
+    }
+  }
+
+  private static void put(JsonObject map, String text) {
+    KeyValue pair = KeyValue.parse(text);
+    map.addProperty(pair.key(), pair.value());
+  }
+
+  private static boolean isOn(String key, String value) {
+    return switch (value.toLowerCase(Locale.ROOT)) {
+      case "", "1", "true" -> true;
+      case "0", "false" -> false;
+      default -> throw new IllegalArgumentException(key + " must be true or false");
+    };
+  }
+
+  private static int mode(String text) {
+    if (!text.matches("0?[0-7]{1,4}")) {
+      throw new IllegalArgumentException("tmpfs-mode must be octal, such as 1770");
+    }
+    return Integer.parseInt(text, 8);
+  }
+}

@@ -1,0 +1,122 @@
+package dev.skein.manager.volume;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Records on each node which replicas last started there with a local volume. The record outlives
+/// task history and the service itself, and goes with the node. Nodes have no say in it, so none
+/// can attract another's tasks.
+///
+/// Runs before the planners that replace tasks.
+public final class ClaimPlanner implements Planner {
+
+  /// Room for the claims of one node. Those of removed services give way, then new ones are
+  /// dropped.
+  static final int BYTES_PER_NODE = 64 << 10;
+
+  private record Key(String service, String volume) {}
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var plan = Plan.builder();
+    var uses = uses(state, dirty);
+    if (!uses.isEmpty()) {
+      for (var node : state.nodes().values()) {
+        var claims = bounded(claims(node, uses), state);
+        if (!claims.equals(node.getVolumeClaimsList())) {
+          plan.update(node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build());
+        }
+      }
+    }
+    return plan.build();
+  }
+
+  /// For each volume of the changed slots, the node on which each slot uses it now.
+  private static Map<Key, Map<Integer, String>> uses(ClusterState state, Dirty dirty) {
+    var uses = new LinkedHashMap<Key, Map<Integer, String>>();
+    for (var slot : dirty.slots()) {
+      var service = state.service(slot.serviceId());
+      if (service == null
+          || slot.isOfGlobalService()
+          || (service.getRevisionsCount() == 0
+              && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0)) {
+        continue;
+      }
+      for (var task : dirty.lineages(state).of(slot).filling()) {
+        var revision = Revisions.find(service, task.getSpecVersion());
+        if (revision != null && hasStarted(task) && task.getSlot() <= VolumeHomes.SLOT_MAX) {
+          for (var volume : VolumeHomes.volumesOf(revision.getTask())) {
+            uses.computeIfAbsent(new Key(service.getSpec().getName(), volume), _ -> new HashMap<>())
+                .put(task.getSlot(), task.getNodeId());
+          }
+        }
+      }
+    }
+    return uses;
+  }
+
+  /// A task may write before it is healthy.
+  private static boolean hasStarted(Task task) {
+    return task.hasRunningSince() || task.getStatus().hasContainerStatus();
+  }
+
+  private static List<VolumeClaim> claims(Node node, Map<Key, Map<Integer, String>> uses) {
+    var slots = new LinkedHashMap<Key, Set<Integer>>();
+    for (var claim : node.getVolumeClaimsList()) {
+      slots.put(
+          new Key(claim.getService(), claim.getVolume()), new TreeSet<>(claim.getSlotsList()));
+    }
+    uses.forEach(
+        (key, nodes) -> {
+          var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
+          here.removeAll(nodes.keySet());
+          nodes.keySet().stream()
+              .filter(slot -> node.getId().equals(nodes.get(slot)))
+              .forEach(here::add);
+        });
+    return slots.entrySet().stream()
+        .filter(entry -> !entry.getValue().isEmpty())
+        .map(
+            entry ->
+                VolumeClaim.newBuilder()
+                    .setService(entry.getKey().service())
+                    .setVolume(entry.getKey().volume())
+                    .addAllSlots(entry.getValue())
+                    .build())
+        .toList();
+  }
+
+  private static List<VolumeClaim> bounded(List<VolumeClaim> claims, ClusterState state) {
+    var excess = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum() - BYTES_PER_NODE;
+    var kept = new ArrayList<VolumeClaim>();
+    for (var claim : claims) {
+      if (excess > 0 && isObsolete(claim, state)) {
+        excess -= claim.getSerializedSize();
+      } else {
+        kept.add(claim);
+      }
+    }
+    while (excess > 0) {
+      excess -= kept.removeLast().getSerializedSize();
+    }
+    return kept;
+  }
+
+  private static boolean isObsolete(VolumeClaim claim, ClusterState state) {
+    return state.serviceByName(claim.getService()) == null;
+  }
+}

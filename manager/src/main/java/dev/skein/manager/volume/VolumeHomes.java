@@ -1,0 +1,81 @@
+package dev.skein.manager.volume;
+
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Finds the node to which a replica must return because its data is there. Pure.
+public final class VolumeHomes {
+
+  /// The highest slot that gets a home.
+  public static final int SLOT_MAX = 1_000;
+
+  private static final Pattern PER_TASK = Pattern.compile("\\{\\{[^}]*\\.Task\\.(ID|Name)");
+
+  private VolumeHomes() {}
+
+  /// The node that has a replica's volume.
+  public record Home(Node node, String volume) {}
+
+  /// The volumes in which tasks keep data on their node for their successors. Not among them:
+  /// anonymous volumes, those named after one task, and those on a server or in memory.
+  public static List<String> volumesOf(TaskSpec spec) {
+    return spec.getContainerSpec().getMountsList().stream()
+        .filter(VolumeHomes::isLocal)
+        .map(MountSpec::getSource)
+        .distinct()
+        .toList();
+  }
+
+  private static boolean isLocal(MountSpec mount) {
+    var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
+        && !mount.getSource().isEmpty()
+        && !PER_TASK.matcher(mount.getSource()).find()
+        && (options.isEmpty()
+            || Mounts.isBound(options)
+            || options.getOrDefault("device", "").startsWith("/dev/"));
+  }
+
+  /// Whether the service's replicas stay where they have started.
+  public static boolean binds(Service service) {
+    return !service.getSpec().getVolumeRoaming()
+        && !volumesOf(service.getSpec().getTaskTemplate()).isEmpty();
+  }
+
+  /// The homes of a service's replicas, by slot.
+  ///
+  /// @param volumes from [#volumesOf]
+  /// @param allowed the service's constraints: a user who excludes a node wants the replica to move
+  public static Map<Integer, Home> of(
+      ClusterState state,
+      @Nullable Service service,
+      List<String> volumes,
+      Predicate<Node> allowed) {
+    if (service == null || volumes.isEmpty() || service.getSpec().getVolumeRoaming()) {
+      return Map.of();
+    }
+    var homes = new HashMap<Integer, Home>();
+    for (var node : state.nodes().values()) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (claim.getService().equals(service.getSpec().getName())
+            && volumes.contains(claim.getVolume())
+            && allowed.test(node)) {
+          var home = new Home(node, claim.getVolume());
+          claim.getSlotsList().forEach(slot -> homes.putIfAbsent(slot, home));
+        }
+      }
+    }
+    return homes;
+  }
+}

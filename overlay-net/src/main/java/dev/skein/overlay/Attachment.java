@@ -1,20 +1,38 @@
 package dev.skein.overlay;
 
+import dev.skein.overlay.dns.NameServer;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// A task's address and ports.
 ///
 /// @param address the numeric address that the task listens on, `0.0.0.0` for all
-/// @param ports the task's target ports; the task listens on the published port of each
-public record Attachment(String address, List<PortConfig> ports) {
+/// @param ports the task's target ports; the published port of each is the node's. The task
+///     listens on that, or on the target if it has a namespace
+/// @param namespace the file of the task's own network namespace; null on the node's network
+/// @param addresses the task's own in its networks, without prefix length
+public record Attachment(
+    String address, List<PortConfig> ports, @Nullable Path namespace, List<String> addresses) {
 
-  /// Copies the list.
+  /// Copies the lists.
   public Attachment {
     ports = List.copyOf(ports);
+    addresses = List.copyOf(addresses);
+  }
+
+  /// An attachment to the node's own network.
+  public Attachment(String address, List<PortConfig> ports) {
+    this(address, ports, null, List.of());
+  }
+
+  /// The name servers that replace the node's; none on the node's network.
+  public List<String> nameServers() {
+    return namespace == null ? List.of() : List.of(NameServer.ADDRESS);
   }
 
   /// The variables that tell the task where to listen: `SKEIN_ADDR` is the address, `PORT` the
@@ -24,7 +42,8 @@ public record Attachment(String address, List<PortConfig> ports) {
     var environment = new LinkedHashMap<String, String>();
     environment.put("SKEIN_ADDR", address);
     for (var port : ports) {
-      var number = Integer.toString(port.getPublishedPort());
+      var number =
+          Integer.toString(namespace == null ? port.getPublishedPort() : port.getTargetPort());
       environment.putIfAbsent("PORT", number);
       var name = "SKEIN_PORT_" + port.getTargetPort();
       environment.put(hasTcpTwin(port) ? name + "_UDP" : name, number);

@@ -59,7 +59,30 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   @Override
-  public synchronized Attachment attach(String taskId, List<PortConfig> ports, boolean keepTargets)
+  public Attachment attach(AttachRequest request) throws NetworkRejection {
+    return attach(request.id(), request.ports(), request.keepTargets());
+  }
+
+  Attachment attach(String taskId, List<PortConfig> ports) throws NetworkRejection {
+    return attach(taskId, ports, false);
+  }
+
+  Attachment attach(String taskId, List<PortConfig> ports, boolean keepTargets)
+      throws NetworkRejection {
+    return new Attachment(
+        everyAddress && ports.stream().anyMatch(HostTaskNetwork::isHost)
+            ? EVERY_ADDRESS
+            : address.getHostAddress(),
+        assign(taskId, ports, keepTargets, false));
+  }
+
+  /// Assigns the ports that lead into a task's namespace. There one target may have several.
+  List<PortConfig> forward(String taskId, List<PortConfig> ports) throws NetworkRejection {
+    return assign(taskId, ports, false, true);
+  }
+
+  private synchronized List<PortConfig> assign(
+      String taskId, List<PortConfig> ports, boolean keepTargets, boolean forwarded)
       throws NetworkRejection {
     if (attached.containsKey(taskId)) {
       throw new IllegalStateException("task " + taskId + " is attached already");
@@ -67,7 +90,9 @@ public final class HostTaskNetwork implements TaskNetwork {
     var taken = taken();
     var given = new LinkedHashMap<String, PortConfig>();
     for (var port : ports) {
-      var target = name(port, port.getTargetPort());
+      var target =
+          name(port, port.getTargetPort())
+              + (forwarded && isHost(port) ? " from " + port.getPublishedPort() : "");
       if (!given.containsKey(target)) {
         var number =
             isHost(port) && port.getPublishedPort() != 0
@@ -80,11 +105,7 @@ public final class HostTaskNetwork implements TaskNetwork {
       }
     }
     attached.put(taskId, List.copyOf(given.values()));
-    return new Attachment(
-        everyAddress && ports.stream().anyMatch(HostTaskNetwork::isHost)
-            ? EVERY_ADDRESS
-            : address.getHostAddress(),
-        List.copyOf(given.values()));
+    return List.copyOf(given.values());
   }
 
   @Override

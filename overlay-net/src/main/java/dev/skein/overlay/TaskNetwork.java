@@ -1,31 +1,34 @@
 package dev.skein.overlay;
 
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.PortConfig;
 import java.util.List;
+import java.util.Optional;
 
-/// Attaches tasks to the network of their node.
-///
-/// Thread-safe. [#attach] may block for some milliseconds.
+/// Attaches tasks to the networks of their node. Thread-safe; only [#attach] blocks.
 public interface TaskNetwork {
 
-  /// Assigns the task's address and ports before it starts. A target that is published on several
+  /// Assigns the task's addresses and ports before it starts. A target that is published on several
   /// ports is one port of the task.
   ///
-  /// @param ports as the managers assigned them; `PORT` is the first
-  /// @param keepTargets whether to keep free target ports, because the program may listen on them
-  ///     regardless of its variables
-  /// @throws NetworkRejection when a required port is taken; the task then holds no port
-  Attachment attach(String taskId, List<PortConfig> ports, boolean keepTargets)
-      throws NetworkRejection;
+  /// @throws NetworkRejection when a required port is taken or the node can't make the network; the
+  ///     task then holds nothing
+  Attachment attach(AttachRequest request) throws NetworkRejection;
 
-  /// Attaches a task that listens where its variables say.
-  default Attachment attach(String taskId, List<PortConfig> ports) throws NetworkRejection {
-    return attach(taskId, ports, false);
-  }
-
-  /// Releases the ports of an ended task; does nothing for an unknown task.
+  /// Releases what an ended task holds; does nothing for an unknown task.
   void detach(String taskId);
 
-  /// Registers the ports that a running task got from an earlier daemon.
+  /// Keeps what a running task got from an earlier daemon.
   void adopt(String taskId, List<PortConfig> ports);
+
+  /// The attachment of a task that has a namespace of its own.
+  default Optional<Attachment> ownNetwork(String taskId) {
+    return Optional.empty();
+  }
+
+  /// Takes the next part of the managers' updates.
+  ///
+  /// @param applied runs, on any thread, once the tasks follow the update that this part ends; not
+  ///     if a later update overtakes it
+  default void update(NetworkUpdate part, Runnable applied) {}
 }

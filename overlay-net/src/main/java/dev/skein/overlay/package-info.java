@@ -1,4 +1,4 @@
-/// Attaches tasks to the network: addresses, ports and, later, overlay networks.
+/// Attaches tasks to networks: the node's own, or overlay networks in a namespace of their own.
 @NullMarked
 package dev.skein.overlay;
 

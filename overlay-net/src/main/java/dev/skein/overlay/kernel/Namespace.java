@@ -2,6 +2,7 @@ package dev.skein.overlay.kernel;
 
 import java.io.IOException;
 import java.nio.channels.DatagramChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -100,6 +101,18 @@ public record Namespace(Path file) {
       }
       throw e;
     }
+  }
+
+  /// The names of its links.
+  public List<String> links() throws IOException {
+    return call(
+            () ->
+                Files.readAllLines(
+                    Path.of("/proc/thread-self/net/dev"), StandardCharsets.ISO_8859_1))
+        .stream()
+        .filter(line -> line.contains(":"))
+        .map(line -> line.substring(0, line.indexOf(':')).strip())
+        .toList();
   }
 
   /// Sets a kernel parameter such as `net.ipv4.ip_forward`, if the kernel has it.

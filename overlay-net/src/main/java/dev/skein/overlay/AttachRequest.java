@@ -1,0 +1,41 @@
+package dev.skein.overlay;
+
+import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.PortConfig;
+import java.util.List;
+
+/// The network that a task or one-off container asks for.
+///
+/// @param networks its addresses in overlay networks; only with `OVERLAY` and `BRIDGE`
+/// @param ports as the managers assigned them; `PORT` is the first
+/// @param keepTargets with `HOST`: whether to keep free target ports, because the program may
+///     listen
+///     on them regardless of its variables
+/// @param dnsServers answer for names outside the cluster; empty for the node's name servers
+public record AttachRequest(
+    String id,
+    Mode mode,
+    List<NetworkAttachment> networks,
+    List<PortConfig> ports,
+    boolean keepTargets,
+    List<String> dnsServers) {
+
+  /// The kind of network.
+  public enum Mode {
+    /// The node's own.
+    HOST,
+    /// Only loopback.
+    NONE,
+    /// A way out, and to the node's other tasks on `bridge`.
+    BRIDGE,
+    /// Overlay networks, and a way out unless all are internal.
+    OVERLAY
+  }
+
+  /// Copies the lists.
+  public AttachRequest {
+    networks = List.copyOf(networks);
+    ports = List.copyOf(ports);
+    dnsServers = List.copyOf(dnsServers);
+  }
+}

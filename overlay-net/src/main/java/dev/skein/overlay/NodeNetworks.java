@@ -1,0 +1,357 @@
+package dev.skein.overlay;
+
+import dev.skein.model.Cidr;
+import dev.skein.model.Networks;
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.wiring.Doctor;
+import dev.skein.overlay.wiring.Fabric;
+import dev.skein.overlay.wiring.Sandbox;
+import dev.skein.overlay.wiring.Support;
+import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.SandboxRecord;
+import dev.skein.proto.v1.SandboxRecord.Link;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// All networks of a node. Its thread makes the kernel follow the managers' table and repairs it.
+/// Closing it leaves the tasks connected, and the next one takes them over. Thread-safe.
+public final class NodeNetworks implements TaskNetwork, AutoCloseable {
+
+  /// How often the kernel is compared with what it should hold.
+  public static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
+
+  /// How long a node uses a WireGuard key; Docker rotates its keys as often.
+  public static final Duration KEY_PERIOD = Duration.ofHours(12);
+
+  private final Underlay node;
+  private final HostTaskNetwork hostPorts;
+  private final LongSupplier nanoTime;
+  private final Support support;
+  private final Fabric fabric;
+  private final Thread keeper;
+
+  /// Fair, so that many starts don't hold up an update.
+  private final ReentrantLock kernel = new ReentrantLock(true);
+
+  private final Semaphore work = new Semaphore(0);
+  private final Set<String> unclaimed = ConcurrentHashMap.newKeySet();
+  private final AtomicReference<@Nullable Runnable> unanswered = new AtomicReference<>();
+  private NetworkTable incoming = NetworkTable.EMPTY;
+  private volatile NetworkTable table = NetworkTable.EMPTY;
+  private Consumer<NetworkTable> listener = _ -> {};
+  private volatile boolean closed;
+
+  /// Tries what the machine can do and reads what an earlier daemon left. Call [#adopt] for each
+  /// running task, then [#start].
+  ///
+  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's
+  /// @param nanoTime a monotonic clock in nanoseconds
+  public NodeNetworks(
+      Underlay node, String wireGuard, HostTaskNetwork hostPorts, LongSupplier nanoTime)
+      throws IOException {
+    this.node = node;
+    this.hostPorts = hostPorts;
+    this.nanoTime = nanoTime;
+    support = Support.of(node, wireGuard);
+    fabric = new Fabric(node, wireGuard, () -> table);
+    if (Files.isReadable(node.directory())) {
+      table = fabric.recover();
+      unclaimed.addAll(fabric.sandboxes().keySet());
+    }
+    renewKey();
+    keeper = Thread.ofPlatform().name("networks").daemon().unstarted(this::keep);
+  }
+
+  /// Removes all that a node of this machine has left. Its tasks and worker must have ended.
+  public static void purge(String nodeId) throws IOException {
+    var anywhere = InetAddress.getLoopbackAddress();
+    var node = Underlay.of(nodeId, anywhere, anywhere, false);
+    if (Files.exists(node.directory())) {
+      var left = new Fabric(node, "", () -> NetworkTable.EMPTY);
+      left.recover();
+      left.remove();
+    }
+  }
+
+  /// Removes the namespaces that no task has adopted, and starts to serve and repair the others.
+  public void start() {
+    unclaimed.forEach(fabric::release);
+    unclaimed.clear();
+    keeper.start();
+  }
+
+  /// Sets the listener that gets each table, the present one first. It must not block.
+  public synchronized void onTable(Consumer<NetworkTable> newListener) {
+    listener = newListener;
+    if (table.port() != 0) {
+      listener.accept(table);
+    }
+  }
+
+  /// Adds the capabilities, the data address and the WireGuard key.
+  public void describe(NodeDescription.Builder description) {
+    description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
+    if (!node.dataAddress().equals(node.address())) {
+      description.setDataPathAddr(node.dataAddress().getHostAddress());
+    }
+  }
+
+  /// Checks this node and the way to the other nodes of its networks. Blocks for some seconds.
+  public Diagnosis diagnose() {
+    return new Doctor(node, table).examine(support, fabric);
+  }
+
+  @Override
+  public Attachment attach(AttachRequest request) throws NetworkRejection {
+    if (request.mode() == Mode.HOST) {
+      return hostPorts.attach(request);
+    }
+    require(support.namespaces(), "give a task another network than \"host\"");
+    if (!request.ports().isEmpty() && request.mode() == Mode.NONE) {
+      throw new NetworkRejection("a task on the network \"none\" can't publish ports");
+    }
+    if (!request.ports().isEmpty() && !(node.address() instanceof Inet4Address)) {
+      throw new NetworkRejection(
+          "a node that advertises an IPv6 address publishes ports only for tasks on the network"
+              + " \"host\"");
+    }
+    if (unclaimed.remove(request.id())) {
+      fabric.release(request.id());
+    }
+    var record =
+        SandboxRecord.newBuilder()
+            .setBridged(request.mode() == Mode.BRIDGE)
+            .addAllNameServers(request.dnsServers())
+            .addAllPorts(hostPorts.forward(request.id(), request.ports()));
+    try {
+      return build(request.id(), record.build(), request.networks());
+    } catch (NetworkRejection e) {
+      detach(request.id());
+      throw e;
+    }
+  }
+
+  /// Changes the overlay networks of an attached container. Those that stay are not touched.
+  ///
+  /// @throws NetworkRejection if it has no namespace of its own, or can't join one of them
+  public Attachment reconnect(String id, List<NetworkAttachment> networks) throws NetworkRejection {
+    kernel.lock();
+    try {
+      var sandbox =
+          fabric
+              .sandbox(id)
+              .orElseThrow(
+                  () -> new NetworkRejection("container " + id + " has no network of its own"));
+      return build(id, sandbox.record(), networks);
+    } finally {
+      kernel.unlock();
+    }
+  }
+
+  private Attachment build(String id, SandboxRecord before, List<NetworkAttachment> networks)
+      throws NetworkRejection {
+    kernel.lock();
+    try {
+      return attachment(
+          fabric.build(
+              id, before.toBuilder().clearLinks().addAllLinks(links(before, networks)).build()));
+    } catch (NetworkRejection e) {
+      throw e;
+    } catch (IOException | IllegalArgumentException e) {
+      throw new NetworkRejection("cannot make the network: " + e.getMessage());
+    } finally {
+      kernel.unlock();
+    }
+  }
+
+  private List<Link> links(SandboxRecord before, List<NetworkAttachment> wanted)
+      throws NetworkRejection {
+    var links = new ArrayList<>(before.getLinksList());
+    links.removeIf(link -> wanted.stream().noneMatch(each -> serves(link, each)));
+    for (var attachment : wanted) {
+      if (links.stream().noneMatch(link -> serves(link, attachment))) {
+        var name =
+            IntStream.iterate(before.getBridged() ? 1 : 0, i -> i + 1)
+                .mapToObj(i -> "eth" + i)
+                .filter(free -> links.stream().noneMatch(link -> link.getName().equals(free)))
+                .findFirst()
+                .orElseThrow();
+        var network = joinable(attachment.getNetworkId(), links);
+        links.add(
+            Link.newBuilder()
+                .setName(name)
+                .setNetwork(network)
+                .addAllAddresses(attachment.getAddressesList())
+                .build());
+      }
+    }
+    return links;
+  }
+
+  private static boolean serves(Link link, NetworkAttachment attachment) {
+    return link.getNetwork().getId().equals(attachment.getNetworkId())
+        && link.getAddressesList().equals(attachment.getAddressesList());
+  }
+
+  private Network joinable(String networkId, List<Link> others) throws NetworkRejection {
+    require(support.overlay(), "make overlay networks");
+    var overlay = table.networks().get(networkId);
+    if (overlay == null) {
+      throw new NetworkRejection("the managers have not told this node of network " + networkId);
+    }
+    var network = overlay.network();
+    var name = network.getSpec().getName();
+    if (Networks.isEncrypted(network.getSpec())) {
+      require(support.encryption(), "encrypt network " + name);
+    }
+    for (var other : others) {
+      if (subnets(network).anyMatch(own -> subnets(other.getNetwork()).anyMatch(own::overlaps))) {
+        throw new NetworkRejection(
+            "the subnets of networks %s and %s overlap, so one task can't join both"
+                .formatted(other.getNetwork().getSpec().getName(), name));
+      }
+    }
+    return network;
+  }
+
+  private static Stream<Cidr> subnets(Network network) {
+    return network.getSubnetsList().stream().map(config -> Cidr.parse(config.getSubnet()));
+  }
+
+  private static void require(Optional<String> missing, String what) throws NetworkRejection {
+    if (missing.isPresent()) {
+      throw new NetworkRejection("this node can't " + what + ": " + missing.get());
+    }
+  }
+
+  private static Attachment attachment(Sandbox sandbox) {
+    var record = sandbox.record();
+    var uplink = sandbox.uplinkAddress();
+    var overlays =
+        record.getLinksList().stream()
+            .flatMap(link -> link.getAddressesList().stream())
+            .map(Networks::bare);
+    return new Attachment(
+        "0.0.0.0",
+        record.getPortsList().stream()
+            .map(port -> port.toBuilder().setTaskAddr(uplink.orElse("")).build())
+            .toList(),
+        sandbox.namespace().file(),
+        Stream.concat(overlays, uplink.filter(_ -> record.getBridged()).stream()).toList());
+  }
+
+  @Override
+  public Optional<Attachment> ownNetwork(String taskId) {
+    return fabric.sandbox(taskId).map(NodeNetworks::attachment);
+  }
+
+  @Override
+  public void detach(String taskId) {
+    if (fabric.release(taskId)) {
+      work.release();
+    }
+    hostPorts.detach(taskId);
+  }
+
+  @Override
+  public void adopt(String taskId, List<PortConfig> ports) {
+    unclaimed.remove(taskId);
+    hostPorts.adopt(taskId, ownNetwork(taskId).map(Attachment::ports).orElse(ports));
+  }
+
+  @Override
+  public synchronized void update(NetworkUpdate part, Runnable applied) {
+    incoming = incoming.with(part);
+    if (!part.getMore()) {
+      table = incoming;
+      unanswered.set(applied);
+      work.release();
+      listener.accept(incoming);
+    }
+  }
+
+  private void keep() {
+    var repairAt = nanoTime.getAsLong();
+    var renewAt = repairAt + KEY_PERIOD.toNanos();
+    try {
+      while (!closed) {
+        var now = nanoTime.getAsLong();
+        if (now - renewAt >= 0) {
+          renewAt = now + KEY_PERIOD.toNanos();
+          locked(this::renewKey);
+        }
+        var repair = now - repairAt >= 0;
+        locked(() -> converge(repair));
+        if (repair) {
+          repairAt = nanoTime.getAsLong() + REPAIR_PERIOD.toNanos();
+        }
+        var _ = work.tryAcquire(repairAt - nanoTime.getAsLong(), TimeUnit.NANOSECONDS);
+        work.drainPermits();
+      }
+    } catch (InterruptedException e) {
+      // An interrupt only ever ends this thread.
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void converge(boolean repair) {
+    var answer = unanswered.get();
+    if ((repair ? fabric.repair() : fabric.follow()) && answer != null) {
+      unanswered.compareAndSet(answer, null);
+      answer.run();
+    }
+  }
+
+  private void renewKey() {
+    if (support.encryption().isEmpty()) {
+      fabric.renewKey();
+    }
+  }
+
+  private void locked(Runnable change) {
+    kernel.lock();
+    try {
+      change.run();
+    } finally {
+      kernel.unlock();
+    }
+  }
+
+  /// Finishes the pending removals and stops the name servers.
+  @Override
+  public void close() {
+    closed = true;
+    work.release();
+    try {
+      keeper.join();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    locked(fabric::follow);
+    locked(fabric::stopServing);
+  }
+}

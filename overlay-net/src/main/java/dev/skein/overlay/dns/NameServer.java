@@ -1,0 +1,215 @@
+package dev.skein.overlay.dns;
+
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.table.Overlay;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.StandardProtocolFamily;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channel;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.OPTRecord;
+import org.xbill.DNS.Opcode;
+import org.xbill.DNS.Rcode;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.Section;
+import org.xbill.DNS.WireParseException;
+
+/// Serves DNS by UDP and TCP in one task's namespace, on virtual threads. Thread-safe.
+public final class NameServer implements AutoCloseable {
+
+  /// Where tasks find it, as in Docker.
+  public static final String ADDRESS = "127.0.0.11";
+
+  /// Port 53 is redirected here, so that the task may serve DNS itself. It is above the ephemeral
+  /// ports, and fixed so that tracked flows still arrive after the daemon's restart.
+  public static final int PORT = 61_053;
+
+  /// One task's forwarded queries and TCP connections at a time; further ones are refused.
+  public static final int PENDING_MAX = 64;
+
+  static final int DATAGRAM_BYTES_MAX = 4096;
+
+  private static final Logger LOG = LoggerFactory.getLogger(NameServer.class);
+  private static final int PLAIN_DATAGRAM_BYTES = 512;
+  private static final Duration PAUSE_AFTER_ERROR = Duration.ofMillis(10);
+
+  private final DatagramChannel udp;
+  private final ServerSocketChannel tcp;
+  private final Supplier<List<Overlay>> networks;
+  private final Supplier<Upstream> upstream;
+  private final Semaphore pending = new Semaphore(PENDING_MAX);
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  /// Starts to serve.
+  ///
+  /// @param networks the task's, as they are at each query
+  public NameServer(
+      Namespace namespace, Supplier<List<Overlay>> networks, Supplier<Upstream> upstream)
+      throws IOException {
+    this.networks = networks;
+    this.upstream = upstream;
+    udp = namespace.call(() -> DatagramChannel.open(StandardProtocolFamily.INET));
+    tcp = namespace.call(() -> ServerSocketChannel.open(StandardProtocolFamily.INET));
+    try {
+      udp.bind(new InetSocketAddress(ADDRESS, PORT));
+      tcp.bind(new InetSocketAddress(ADDRESS, PORT));
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+    Thread.ofVirtual().name("dns-udp").start(() -> repeat(udp, this::receive));
+    Thread.ofVirtual().name("dns-tcp").start(() -> repeat(tcp, this::accept));
+  }
+
+  private static void repeat(Channel channel, Step step) {
+    while (channel.isOpen()) {
+      try {
+        step.run();
+        // A task that floods its server must not keep a carrier thread.
+        LockSupport.parkNanos(1);
+      } catch (IOException e) {
+        LOG.debug("dns: {}", e.toString());
+        LockSupport.parkNanos(PAUSE_AFTER_ERROR.toNanos());
+      }
+    }
+  }
+
+  /// Runs a step on its own thread; false if too many run already.
+  private boolean spawn(Step step) {
+    if (!pending.tryAcquire()) {
+      return false;
+    }
+    Thread.startVirtualThread(
+        () -> {
+          try {
+            step.run();
+          } catch (IOException e) {
+            LOG.debug("dns: {}", e.toString());
+          } finally {
+            pending.release();
+          }
+        });
+    return true;
+  }
+
+  private void receive() throws IOException {
+    var buffer = ByteBuffer.allocate(DATAGRAM_BYTES_MAX);
+    var client = udp.receive(buffer);
+    var bytes = Arrays.copyOf(buffer.array(), buffer.position());
+    var query = parse(bytes);
+    var own = ownAnswer(query, false);
+    if (own.isPresent()
+        || !spawn(() -> udp.send(ByteBuffer.wrap(forward(query, bytes, false)), client))) {
+      udp.send(ByteBuffer.wrap(own.orElseGet(() -> reply(query, Rcode.REFUSED).toWire())), client);
+    }
+  }
+
+  private void accept() throws IOException {
+    var client = tcp.accept();
+    if (!spawn(() -> converse(client))) {
+      client.close();
+    }
+  }
+
+  private void converse(SocketChannel client) throws IOException {
+    try (client) {
+      while (tcp.isOpen()) {
+        var bytes = Upstream.read(client.socket());
+        var query = parse(bytes);
+        Upstream.write(
+            client.socket(), ownAnswer(query, true).orElseGet(() -> forward(query, bytes, true)));
+        LockSupport.parkNanos(1);
+      }
+    }
+  }
+
+  private static Message parse(byte[] bytes) throws IOException {
+    try {
+      var query = new Message(bytes);
+      if (query.getQuestion() == null || query.getHeader().getFlag(Flags.QR)) {
+        throw new WireParseException("no query");
+      }
+      return query;
+    } catch (RuntimeException e) {
+      // The parser reports some malformed records this way.
+      throw new WireParseException("a malformed query", e);
+    }
+  }
+
+  private byte[] forward(Message query, byte[] bytes, boolean stream) {
+    return upstream.get().ask(bytes, stream).orElseGet(() -> reply(query, Rcode.SERVFAIL).toWire());
+  }
+
+  private Optional<byte[]> ownAnswer(Message query, boolean stream) {
+    if (query.getHeader().getOpcode() != Opcode.QUERY) {
+      return Optional.of(reply(query, Rcode.NOTIMP).toWire());
+    }
+    var offered = query.getOPT() == null ? 0 : query.getOPT().getPayloadSize();
+    var bytesMax =
+        stream ? Message.MAXLENGTH : Math.clamp(offered, PLAIN_DATAGRAM_BYTES, DATAGRAM_BYTES_MAX);
+    return Names.answer(networks.get(), query.getQuestion())
+        .map(records -> answer(query, records, bytesMax));
+  }
+
+  /// As many records as fit: some clients never ask again by TCP.
+  private static byte[] answer(Message query, List<Record> records, int bytesMax) {
+    var rotated = new ArrayList<>(records);
+    // Clients take the first address. The query's id is random, so this spreads them.
+    Collections.rotate(rotated, query.getHeader().getID());
+    for (var count = rotated.size(); ; count = count * 3 / 4) {
+      var reply = reply(query, Rcode.NOERROR);
+      rotated.subList(0, count).forEach(record -> reply.addRecord(record, Section.ANSWER));
+      if (count < rotated.size()) {
+        reply.getHeader().setFlag(Flags.TC);
+      }
+      var bytes = reply.toWire();
+      if (bytes.length <= bytesMax) {
+        return bytes;
+      }
+    }
+  }
+
+  private static Message reply(Message query, int code) {
+    var reply = new Message(query.getHeader().getID());
+    var header = reply.getHeader();
+    header.setFlag(Flags.QR);
+    header.setFlag(Flags.RA);
+    if (query.getHeader().getFlag(Flags.RD)) {
+      header.setFlag(Flags.RD);
+    }
+    header.setOpcode(query.getHeader().getOpcode());
+    header.setRcode(code);
+    reply.addRecord(query.getQuestion(), Section.QUESTION);
+    if (query.getOPT() != null) {
+      reply.addRecord(new OPTRecord(DATAGRAM_BYTES_MAX, 0, 0), Section.ADDITIONAL);
+    }
+    return reply;
+  }
+
+  /// Stops serving. Open connections end within seconds.
+  @Override
+  public void close() throws IOException {
+    try (tcp) {
+      udp.close();
+    }
+  }
+}

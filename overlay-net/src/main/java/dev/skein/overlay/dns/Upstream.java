@@ -1,0 +1,103 @@
+package dev.skein.overlay.dns;
+
+import dev.skein.model.NumericAddress;
+import dev.skein.overlay.kernel.Namespace;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.xbill.DNS.Header;
+import org.xbill.DNS.Rcode;
+
+/// The name servers for all names outside the cluster. Messages pass unchanged, each on a socket of
+/// its own.
+///
+/// @param from where they are asked from
+/// @param servers their addresses; the first three count, as in the C library
+public record Upstream(Namespace from, List<String> servers) {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Upstream.class);
+  private static final int PORT = 53;
+  private static final int SERVERS_MAX = 3;
+  private static final int PATIENCE_MILLIS = 3000;
+
+  /// The servers that a `resolv.conf` names now.
+  public static Upstream of(Namespace from, Path resolverFile) {
+    try {
+      return new Upstream(
+          from,
+          Files.readAllLines(resolverFile, StandardCharsets.ISO_8859_1).stream()
+              .map(line -> line.strip().split("\\s+", -1))
+              .filter(words -> words.length > 1 && words[0].equals("nameserver"))
+              .map(words -> words[1])
+              .toList());
+    } catch (IOException e) {
+      // The C library's default.
+      return new Upstream(from, List.of("127.0.0.1"));
+    }
+  }
+
+  /// The answer of the first server that can give one.
+  Optional<byte[]> ask(byte[] query, boolean tcp) {
+    var addresses = servers.stream().flatMap(text -> NumericAddress.parse(text).stream());
+    for (var address : addresses.limit(SERVERS_MAX).toList()) {
+      var server = new InetSocketAddress(address, PORT);
+      try {
+        var answer = tcp ? overTcp(server, query) : overUdp(server, query);
+        var code = new Header(answer).getRcode();
+        if (code != Rcode.SERVFAIL && code != Rcode.REFUSED) {
+          return Optional.of(answer);
+        }
+      } catch (IOException e) {
+        LOG.debug("name server {}: {}", server, e.toString());
+      }
+    }
+    return Optional.empty();
+  }
+
+  private byte[] overUdp(InetSocketAddress server, byte[] query) throws IOException {
+    try (DatagramChannel channel = from.call(DatagramChannel::open)) {
+      channel.connect(server).write(ByteBuffer.wrap(query));
+      var answer =
+          new DatagramPacket(
+              new byte[NameServer.DATAGRAM_BYTES_MAX], NameServer.DATAGRAM_BYTES_MAX);
+      channel.socket().setSoTimeout(PATIENCE_MILLIS);
+      channel.socket().receive(answer);
+      return Arrays.copyOf(answer.getData(), answer.getLength());
+    }
+  }
+
+  private byte[] overTcp(InetSocketAddress server, byte[] query) throws IOException {
+    try (var socket = from.call(() -> SocketChannel.open().socket())) {
+      socket.connect(server, PATIENCE_MILLIS);
+      write(socket, query);
+      return read(socket);
+    }
+  }
+
+  /// Over TCP a message follows its length (RFC 1035, 4.2.2).
+  static void write(Socket socket, byte[] message) throws IOException {
+    var framed = ByteBuffer.allocate(Short.BYTES + message.length);
+    socket.getOutputStream().write(framed.putShort((short) message.length).put(message).array());
+  }
+
+  static byte[] read(Socket socket) throws IOException {
+    socket.setSoTimeout(PATIENCE_MILLIS);
+    var in = new DataInputStream(socket.getInputStream());
+    var message = new byte[in.readUnsignedShort()];
+    in.readFully(message);
+    return message;
+  }
+}

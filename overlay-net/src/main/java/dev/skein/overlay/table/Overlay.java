@@ -1,0 +1,103 @@
+package dev.skein.overlay.table;
+
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkDelta;
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkService;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// One network with its services and endpoints, each ordered by id. Immutable.
+public final class Overlay {
+
+  static final Overlay EMPTY = new Overlay(Network.getDefaultInstance(), Map.of(), Map.of());
+
+  private final Network network;
+  private final Map<String, NetworkService> services;
+  private final Map<String, NetworkEndpoint> endpoints;
+  private final Map<String, List<NetworkService>> servicesByName = new HashMap<>();
+  private final Map<String, List<NetworkEndpoint>> endpointsByName = new HashMap<>();
+  private final Map<String, List<NetworkEndpoint>> readyByService = new HashMap<>();
+
+  private Overlay(
+      Network network,
+      Map<String, NetworkService> services,
+      Map<String, NetworkEndpoint> endpoints) {
+    this.network = network;
+    this.services = Collections.unmodifiableMap(services);
+    this.endpoints = Collections.unmodifiableMap(endpoints);
+    for (var service : services.values()) {
+      service.getNamesList().forEach(name -> add(servicesByName, lower(name), service));
+    }
+    for (var endpoint : endpoints.values()) {
+      endpoint.getNamesList().forEach(name -> add(endpointsByName, lower(name), endpoint));
+      if (endpoint.getReady()) {
+        add(readyByService, endpoint.getServiceId(), endpoint);
+      }
+    }
+  }
+
+  private static <T> void add(Map<String, List<T>> index, String key, T value) {
+    index.computeIfAbsent(key, _ -> new ArrayList<>(1)).add(value);
+  }
+
+  private static String lower(String name) {
+    return name.toLowerCase(Locale.ROOT);
+  }
+
+  Overlay with(NetworkDelta delta) {
+    var newServices = new TreeMap<>(services);
+    delta.getRemovedServicesList().forEach(newServices::remove);
+    delta.getServicesList().forEach(service -> newServices.put(service.getServiceId(), service));
+    var newEndpoints = new TreeMap<>(endpoints);
+    delta.getRemovedEndpointsList().forEach(newEndpoints::remove);
+    delta.getEndpointsList().forEach(endpoint -> newEndpoints.put(endpoint.getId(), endpoint));
+    return new Overlay(
+        delta.hasNetwork() ? delta.getNetwork() : network, newServices, newEndpoints);
+  }
+
+  NetworkDelta whole() {
+    return NetworkDelta.newBuilder()
+        .setNetworkId(network.getId())
+        .setNetwork(network)
+        .addAllServices(services())
+        .addAllEndpoints(endpoints())
+        .build();
+  }
+
+  /// The network's settings.
+  public Network network() {
+    return network;
+  }
+
+  /// The services that have joined it.
+  public Collection<NetworkService> services() {
+    return services.values();
+  }
+
+  /// Its tasks and containers on all nodes, ready or not.
+  public Collection<NetworkEndpoint> endpoints() {
+    return endpoints.values();
+  }
+
+  /// The services with this name or alias, in any case.
+  public List<NetworkService> servicesNamed(String name) {
+    return List.copyOf(servicesByName.getOrDefault(lower(name), List.of()));
+  }
+
+  /// The endpoints with this name of their own, in any case.
+  public List<NetworkEndpoint> endpointsNamed(String name) {
+    return List.copyOf(endpointsByName.getOrDefault(lower(name), List.of()));
+  }
+
+  /// The endpoints that get the service's traffic.
+  public List<NetworkEndpoint> ready(NetworkService service) {
+    return List.copyOf(readyByService.getOrDefault(service.getServiceId(), List.of()));
+  }
+}

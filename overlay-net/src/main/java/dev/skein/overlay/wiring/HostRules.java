@@ -1,0 +1,122 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.model.NumericAddress;
+import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.wiring.Rules.Chain;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.SandboxRecord;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// The rules in the node's own namespace: the tasks' ports, their way out, their isolation, and who
+/// may send VXLAN. Nodes that share a namespace have the same rules for uplinks. Pure.
+final class HostRules {
+
+  private static final String UPLINKS = "\"" + Uplinks.PREFIX + "*\"";
+  private static final String INTERNAL_STAYS_IN =
+      "iifgroup " + Uplinks.INTERNAL + " ct direction original drop";
+
+  private HostRules() {}
+
+  static Map<String, Chain> of(Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
+    var ports = new ArrayList<String>();
+    var zones = new ArrayList<String>();
+    for (var sandbox : sandboxes) {
+      for (var port : sandbox.getPortsList()) {
+        var match = match(node, port);
+        ports.add(
+            "%s dnat ip to %s:%d"
+                .formatted(match, Uplinks.address(sandbox.getUplink()), port.getTargetPort()));
+        if (match.startsWith("udp")) {
+          // In a zone of its own the task also gets the flows that went to its predecessor.
+          zones.add(match + " ct original zone set " + sandbox.getUplink());
+        }
+      }
+    }
+    var toPorts = List.of("fib daddr type local goto ports");
+    return Map.of(
+        "ports", new Chain("", ports),
+        "guard",
+            new Chain(
+                "filter hook prerouting priority -300",
+                Stream.concat(guard(), zones.stream()).toList()),
+        "zones", new Chain("filter hook output priority -300", zones),
+        // The routing mesh, at -100, comes first.
+        "prerouting", new Chain("nat hook prerouting priority -90", toPorts),
+        "output", new Chain("nat hook output priority -90", toPorts),
+        "input", new Chain("filter hook input priority 0", input(node, table, sandboxes)),
+        "forward", new Chain("filter hook forward priority 0", forward(table)),
+        "postrouting", new Chain("nat hook postrouting priority 110", masquerade()));
+  }
+
+  private static String match(Underlay node, PortConfig port) {
+    var protocol =
+        port.getProtocolValue() == 0
+            ? "tcp"
+            : port.getProtocol().name().replace("PROTOCOL_", "").toLowerCase(Locale.ROOT);
+    var address =
+        node.everyAddress() && port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
+            ? "meta nfproto ipv4 fib daddr type local"
+            : "ip daddr " + node.address().getHostAddress();
+    return "%s dport %d %s".formatted(protocol, port.getPublishedPort(), address);
+  }
+
+  /// A task sends from its own address only, and never to the node's loopback (CVE-2020-8558).
+  private static Stream<String> guard() {
+    return Stream.of(
+        "iifname " + UPLINKS + " ip daddr 127.0.0.0/8 drop",
+        "iifname " + UPLINKS + " fib saddr . iif oif missing drop");
+  }
+
+  /// Matches our VXLAN ids only, because other programs may use the port too.
+  private static List<String> input(
+      Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
+    var vnis =
+        sandboxes.stream()
+            .flatMap(sandbox -> sandbox.getLinksList().stream())
+            .map(link -> Underlay.vni(link.getNetwork(), node.dataAddress()))
+            .sorted()
+            .toList();
+    if (vnis.isEmpty()) {
+      return List.of(INTERNAL_STAYS_IN);
+    }
+    var family = Words.family(node.dataAddress());
+    var members =
+        Stream.concat(
+                Stream.of(node.dataAddress()),
+                table.peers().values().stream()
+                    .flatMap(peer -> NumericAddress.parse(peer.getAddr()).stream()))
+            .filter(address -> Words.family(address).equals(family))
+            .map(InetAddress::getHostAddress);
+    var vxlan = "udp dport " + table.port();
+    return List.of(
+        INTERNAL_STAYS_IN,
+        "%s %s saddr %s accept".formatted(vxlan, family, Words.set(members)),
+        "%s @th,96,24 %s drop".formatted(vxlan, Words.set(vnis.stream())));
+  }
+
+  private static List<String> forward(NetworkTable table) {
+    return List.of(
+        // Behind the node's address a task would pass as a member.
+        "iifname " + UPLINKS + " udp dport " + table.port() + " drop",
+        INTERNAL_STAYS_IN,
+        "ct state established,related accept",
+        "ct status dnat accept",
+        "iifgroup %1$d oifgroup %1$d accept".formatted(Uplinks.BRIDGED),
+        "oifname " + UPLINKS + " drop",
+        "iifname " + UPLINKS + " ct state invalid drop");
+  }
+
+  private static List<String> masquerade() {
+    return List.of(
+        "iifname %1$s oifname != %1$s masquerade".formatted(UPLINKS),
+        // A task could not answer loopback or itself. All other clients keep their address.
+        "oifname %s ct status dnat ip saddr { 127.0.0.0/8, %s } masquerade"
+            .formatted(UPLINKS, Uplinks.RANGE));
+  }
+}

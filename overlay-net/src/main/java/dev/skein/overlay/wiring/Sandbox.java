@@ -1,0 +1,157 @@
+package dev.skein.overlay.wiring;
+
+import com.google.protobuf.Message;
+import dev.skein.overlay.dns.NameServer;
+import dev.skein.overlay.dns.Upstream;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.table.Overlay;
+import dev.skein.proto.v1.SandboxRecord;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// One task's network namespace, with its name server and virtual IPs. The public methods are
+/// thread-safe; the others belong to [Fabric].
+public final class Sandbox {
+
+  static final String SUFFIX = ".net";
+
+  /// The link group of what is about to be deleted.
+  private static final int DOOMED = 0x534bff;
+
+  private final Underlay node;
+  private final String id;
+  private final Namespace namespace;
+  private final Path file;
+  private final Rules rules;
+  private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
+  private @Nullable NameServer names;
+  private @Nullable List<Overlay> balanced;
+
+  Sandbox(Underlay node, String id) {
+    this.node = node;
+    this.id = Words.name(id);
+    namespace = new Namespace(node.directory().resolve(id + SUFFIX));
+    file = node.directory().resolve(id + ".record");
+    rules = new Rules(namespace, "skein");
+  }
+
+  String id() {
+    return id;
+  }
+
+  /// Where the task runs.
+  public Namespace namespace() {
+    return namespace;
+  }
+
+  /// What the namespace must hold.
+  public SandboxRecord record() {
+    return record;
+  }
+
+  /// The address at which its node reaches the task, if there is a link between them.
+  public Optional<String> uplinkAddress() {
+    return Optional.of(record.getUplink()).filter(number -> number != 0).map(Uplinks::address);
+  }
+
+  void create() throws IOException {
+    Namespace.create(namespace.file())
+        // As in Docker, every user may listen on port 80 and ping.
+        .sysctl(
+            Map.of(
+                "net.ipv4.ip_unprivileged_port_start", "0",
+                "net.ipv4.ping_group_range", "0 65535",
+                "net.ipv6.conf.default.accept_dad", "0",
+                "net.ipv6.conf.default.accept_ra", "0"));
+    namespace.ip(List.of("link set lo up"));
+  }
+
+  void load() throws IOException {
+    record = SandboxRecord.parseFrom(Files.readAllBytes(file));
+  }
+
+  void save(SandboxRecord changed) throws IOException {
+    store(file, changed);
+    record = changed;
+  }
+
+  /// Replaces a file in one step.
+  static void store(Path file, Message content) throws IOException {
+    var next = Files.write(file.resolveSibling("next"), content.toByteArray());
+    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /// Makes names and virtual IPs follow the table.
+  ///
+  /// @param check whether to compare the rules with the kernel's
+  void serve(Supplier<NetworkTable> table, boolean check) throws IOException {
+    var networks = networks(table.get());
+    if (check) {
+      rules.repair(TaskRules.of(networks, id.hashCode()));
+    } else if (!networks.equals(balanced)) {
+      rules.apply(TaskRules.of(networks, id.hashCode()));
+    }
+    balanced = networks;
+    if (names == null) {
+      names = new NameServer(namespace, () -> networks(table.get()), this::upstream);
+    }
+  }
+
+  List<Overlay> networks(NetworkTable table) {
+    return record.getLinksList().stream()
+        .map(link -> table.networks().get(link.getNetwork().getId()))
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  /// The task's own servers are asked from its namespace. The node's are asked from the node, and
+  /// not for a task without a way out: queries would be one (CVE-2024-29018).
+  private Upstream upstream() {
+    var own =
+        record.getNameServersList().stream()
+            .filter(server -> !server.equals(NameServer.ADDRESS))
+            .toList();
+    return own.isEmpty() && Uplinks.leadsOut(record)
+        ? Upstream.of(node.host(), node.resolverFile())
+        : new Upstream(namespace, own);
+  }
+
+  void stopServing() throws IOException {
+    if (names != null) {
+      names.close();
+      names = null;
+    }
+  }
+
+  /// Removes all of it. The links go first, because a lingering socket keeps a namespace alive.
+  void delete() throws IOException {
+    stopServing();
+    if (namespace.exists()) {
+      deleteLinks(
+          namespace,
+          namespace.links().stream().filter(name -> name.matches("(eth|gw)\\d+")).toList());
+    }
+    Files.deleteIfExists(file);
+    namespace.delete();
+  }
+
+  /// Deletes links together: the kernel pauses for each request.
+  static void deleteLinks(Namespace namespace, List<String> links) throws IOException {
+    if (!links.isEmpty()) {
+      var commands = new ArrayList<String>();
+      links.forEach(link -> commands.add("link set dev %s group %d".formatted(link, DOOMED)));
+      commands.add("link delete group " + DOOMED);
+      namespace.ip(commands);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.model.Networks;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Programs;
+import dev.skein.proto.v1.Capability;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/// What a node's machine can do. Each part is tried in a namespace that ends with the trial.
+///
+/// @param namespaces why tasks can't have a network of their own; empty if they can
+/// @param overlay the same for overlay networks
+/// @param encryption the same for encrypted ones
+public record Support(
+    Optional<String> namespaces, Optional<String> overlay, Optional<String> encryption) {
+
+  private static final String RULES =
+      """
+      table inet trial {
+        chain a { type nat hook output priority 0; fib daddr type local dnat ip to numgen inc mod 1 map { 0 : 127.0.0.1 }; }
+        chain b { type nat hook postrouting priority 0; masquerade; }
+        chain c { type filter hook output priority -300; ct original zone set 1 reject; }
+      }
+      """;
+
+  /// Tries the machine.
+  ///
+  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's
+  public static Support of(Underlay node, String wireGuard) {
+    var namespaces =
+        unless("root".equals(System.getProperty("user.name")), "the daemon does not run as root")
+            .or(() -> program("ip", "iproute2"))
+            .or(() -> program("nft", "nftables"))
+            .or(() -> program("nsenter", "util-linux"))
+            .or(() -> link("veth", ""))
+            .or(
+                () ->
+                    trial(
+                        "the kernel lacks NAT or conntrack zones for nftables",
+                        RULES,
+                        "nft",
+                        "-f"));
+    var overlay =
+        namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
+    var encryption =
+        overlay
+            .or(
+                () ->
+                    unless(
+                        !node.dataAddress().isLoopbackAddress(),
+                        "WireGuard needs a network for each node: use \"skein dev up --isolated\""))
+            .or(
+                () ->
+                    wireGuard.isEmpty()
+                        ? link("wireguard", "")
+                        : program(wireGuard, "wireguard-go"))
+            .or(() -> program("wg", "wireguard-tools"));
+    return new Support(namespaces, overlay, encryption);
+  }
+
+  private static Optional<String> unless(boolean fine, String reason) {
+    return fine ? Optional.empty() : Optional.of(reason);
+  }
+
+  private static Optional<String> program(String name, String debianPackage) {
+    return unless(
+        Programs.find(name).isPresent(),
+        name + " is missing: install the package " + debianPackage);
+  }
+
+  private static Optional<String> link(String type, String options) {
+    return trial(
+        "the kernel makes no %1$s link; try \"modprobe %1$s\"".formatted(type),
+        "link add trial type %s %s\n".formatted(type, options),
+        "ip",
+        "-batch");
+  }
+
+  private static Optional<String> trial(
+      String problem, String input, String program, String option) {
+    try {
+      Namespace.HOST.feed(
+          input, "unshare", "--net", Programs.find(program).orElseThrow().toString(), option, "-");
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(
+          String.valueOf(e.getMessage()).contains("not permitted")
+              ? "the daemon lacks CAP_SYS_ADMIN or CAP_NET_ADMIN"
+              : problem);
+    }
+  }
+
+  /// For the node's description.
+  public List<Capability> capabilities() {
+    return List.of(
+        capability(Networks.OVERLAY_CAPABILITY, overlay),
+        capability(Networks.ENCRYPTION_CAPABILITY, encryption));
+  }
+
+  private static Capability capability(String name, Optional<String> missing) {
+    return Capability.newBuilder()
+        .setName(name)
+        .setAvailable(missing.isEmpty())
+        .setReason(missing.orElse(""))
+        .build();
+  }
+}

@@ -1,0 +1,90 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.model.Networks;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.proto.v1.Network;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.file.Path;
+
+/// A node's place in the real network.
+///
+/// @param host the node's own namespace
+/// @param directory holds the node's namespaces and their records; a reboot must empty it
+/// @param address where other nodes reach the ports of this node's tasks
+/// @param dataAddress where other nodes send overlay traffic
+/// @param everyAddress whether host-mode ports are served on all addresses of the machine
+/// @param resolverFile the node's `resolv.conf`
+public record Underlay(
+    Namespace host,
+    Path directory,
+    String nodeId,
+    InetAddress address,
+    InetAddress dataAddress,
+    boolean everyAddress,
+    Path resolverFile) {
+
+  /// Where each node of this machine has its directory, named by its id.
+  public static final Path NODES = Path.of("/run/skein-net");
+
+  private static final int ETHERNET_MTU = 1500;
+
+  /// UDP, VXLAN and the inner Ethernet header.
+  private static final int VXLAN_BYTES = 8 + 8 + 14;
+
+  /// UDP, WireGuard's header and its tag.
+  private static final int WIREGUARD_BYTES = 8 + 16 + 16;
+
+  /// A node in this process's own network.
+  public static Underlay of(
+      String nodeId, InetAddress address, InetAddress dataAddress, boolean everyAddress) {
+    return new Underlay(
+        Namespace.HOST,
+        NODES.resolve(Words.name(nodeId)),
+        nodeId,
+        address,
+        dataAddress,
+        everyAddress,
+        Path.of("/etc/resolv.conf"));
+  }
+
+  /// Tells this node's things in the host's namespace from those of other nodes that share it.
+  String tag() {
+    return Words.digest(nodeId);
+  }
+
+  /// Whether a link has the data address; behind NAT none has.
+  boolean ownsDataAddress() throws IOException {
+    return dataAddress.isLoopbackAddress()
+        || host.call(() -> NetworkInterface.getByInetAddress(dataAddress) != null);
+  }
+
+  /// The MTU of the link with the data address, but no more than Ethernet's: jumbo frames rarely
+  /// reach every node.
+  int mtu() throws IOException {
+    return host.call(
+        () -> {
+          var link = NetworkInterface.getByInetAddress(dataAddress);
+          return link == null ? ETHERNET_MTU : Math.min(ETHERNET_MTU, link.getMTU());
+        });
+  }
+
+  /// The MTU that a network's tasks get.
+  int mtu(Network network) throws IOException {
+    var chosen = Networks.mtu(network.getSpec());
+    var ip = dataAddress instanceof Inet4Address ? 20 : 40;
+    var encryption = Networks.isEncrypted(network.getSpec()) ? ip + WIREGUARD_BYTES : 0;
+    return (chosen == 0 ? mtu() : chosen) - ip - VXLAN_BYTES - encryption;
+  }
+
+  /// The VXLAN id with which the node at an address receives a network. Nodes on loopback addresses
+  /// share one kernel, which takes each id once, so each derives its own in the upper half.
+  static int vni(Network network, InetAddress node) {
+    return node.isLoopbackAddress()
+        ? 1 << 23
+            | Integer.parseInt(Words.digest(network.getId() + node.getHostAddress()), 0, 6, 16)
+        : network.getVni();
+  }
+}

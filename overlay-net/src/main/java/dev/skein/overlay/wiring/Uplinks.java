@@ -1,0 +1,121 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.proto.v1.SandboxRecord;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/// The routed links between tasks and their node, which carry published ports and outbound traffic.
+/// An uplink's number gives both its name and the task's address. The kernel takes a name only
+/// once, so nodes that share a namespace never use the same address.
+final class Uplinks {
+
+  static final String PREFIX = "skt";
+
+  /// Link-local, so it collides with no routed network, and away from the clouds' services.
+  static final String RANGE = "169.254.64.0/18";
+
+  /// The link group of tasks on the network `bridge`, which reach each other.
+  static final int BRIDGED = 0x534b01;
+
+  /// The link group of tasks that may answer, but open no connection.
+  static final int INTERNAL = 0x534b02;
+
+  private static final int OUTBOUND = 0x534b00;
+  private static final String GATEWAY = address(1);
+  private static final int FIRST = 2;
+  private static final int COUNT = (1 << 14) - FIRST;
+
+  private final Underlay node;
+
+  Uplinks(Underlay node) {
+    this.node = node;
+  }
+
+  static String address(int number) {
+    return "169.254.%d.%d".formatted(64 + number / 256, number % 256);
+  }
+
+  /// Whether the task may open connections beyond its networks.
+  static boolean leadsOut(SandboxRecord record) {
+    return record.getBridged()
+        || record.getLinksList().stream()
+            .anyMatch(link -> !link.getNetwork().getSpec().getInternal());
+  }
+
+  /// A number that no link of the machine has. It follows from the task's id, so that a task rarely
+  /// inherits the tracked flows of an earlier one.
+  ///
+  /// @param taken this node's numbers, whose links may be missing just now
+  int freeNumber(String taskId, Collection<Integer> taken) throws IOException {
+    var present = present();
+    var start = Integer.parseInt(Words.digest(taskId), 0, 7, 16);
+    return IntStream.range(0, COUNT)
+        .map(i -> FIRST + (start + i) % COUNT)
+        .filter(number -> !taken.contains(number) && !present.contains(PREFIX + number))
+        .findFirst()
+        .orElseThrow(() -> new IOException("all addresses of " + RANGE + " are in use"));
+  }
+
+  /// The names of the uplinks of all nodes in this namespace.
+  Set<String> present() throws IOException {
+    return node.host().links().stream()
+        .filter(name -> name.startsWith(PREFIX))
+        .collect(Collectors.toSet());
+  }
+
+  /// The task addresses that have their route. The kernel drops it when the link goes down or loses
+  /// its address, and [#plug] adds it last, so it stands for the whole uplink.
+  Set<String> routed() throws IOException {
+    return Words.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
+        .map(route -> Words.text(route, "dst"))
+        .collect(Collectors.toSet());
+  }
+
+  /// Makes or completes the task's uplink.
+  void plug(Sandbox sandbox) throws IOException {
+    var record = sandbox.record();
+    var outer = PREFIX + record.getUplink();
+    var inner = record.getBridged() ? "eth0" : "gw0";
+    var address = address(record.getUplink());
+    if (!sandbox.namespace().links().contains(inner)) {
+      node.host()
+          .ip(
+              List.of(
+                  "link add %1$s mtu %2$d address %5$s type veth peer name %3$s mtu %2$d netns %4$s"
+                      .formatted(
+                          outer,
+                          node.mtu(),
+                          inner,
+                          sandbox.namespace().file(),
+                          Words.mac(GATEWAY))));
+    }
+    sandbox
+        .namespace()
+        .ip(
+            List.of(
+                "address replace %s/32 dev %s".formatted(address, inner),
+                "link set %s up".formatted(inner),
+                "route replace default via %s dev %s onlink".formatted(GATEWAY, inner)));
+    node.host()
+        .sysctl(
+            Map.of(
+                "net.ipv4.ip_forward",
+                "1",
+                "net.ipv4.conf." + outer + ".route_localnet",
+                "1",
+                "net.ipv6.conf." + outer + ".disable_ipv6",
+                "1"));
+    var group = record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL;
+    node.host()
+        .ip(
+            List.of(
+                "address replace %s/32 dev %s".formatted(GATEWAY, outer),
+                "link set dev %s group %d up".formatted(outer, group),
+                "route replace %s/32 dev %s".formatted(address, outer)));
+  }
+}

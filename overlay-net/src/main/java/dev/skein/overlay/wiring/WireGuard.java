@@ -1,0 +1,140 @@
+package dev.skein.overlay.wiring;
+
+import com.google.protobuf.ByteString;
+import dev.skein.model.NumericAddress;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.table.NetworkTable;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The link that carries a node's encrypted networks, and its keys. The link is made in the host's
+/// namespace, where its socket stays, and moved into the switch. There each node has its data
+/// address once more. The private key is only in memory and in the link.
+///
+/// [#publicKey] is thread-safe; the rest belongs to [Fabric].
+final class WireGuard {
+
+  private static final int KEY_BYTES = 32;
+
+  /// Above any network's own MTU, which is the one that counts.
+  private static final int MTU = 9000;
+
+  /// Otherwise a task could send VXLAN packets of other networks to the switch itself.
+  private static final Map<String, Rules.Chain> NO_INPUT_FROM_TASKS =
+      Map.of(
+          "input",
+          new Rules.Chain("filter hook input priority 0", List.of("iifname \"br-*\" drop")));
+
+  private final Underlay node;
+  private final Namespace namespace;
+  private final Rules rules;
+  private final String program;
+  private String privateKey = "";
+  private String nextPrivateKey = "";
+  private volatile ByteString publicKey = ByteString.EMPTY;
+  private @Nullable String applied;
+
+  /// @param program implements WireGuard in user space; empty for the kernel's
+  WireGuard(Underlay node, String program) {
+    this.node = node;
+    this.program = program;
+    namespace = Switch.namespace(node);
+    rules = new Rules(namespace, "skein");
+  }
+
+  static int port(NetworkTable table) {
+    return table.port() + 1;
+  }
+
+  String link() {
+    return "wg-" + node.tag();
+  }
+
+  ByteString publicKey() {
+    return publicKey;
+  }
+
+  /// Offers a new key to the managers. The first is that of an earlier daemon's link, if any.
+  void renew() throws IOException {
+    var inherits = privateKey.isEmpty() && namespace.exists() && namespace.links().contains(link());
+    var key = inherits ? namespace.run("wg", "show", link(), "private-key").strip() : "";
+    if (!key.endsWith("=")) {
+      key = node.host().run("wg", "genkey").strip();
+    }
+    publicKey =
+        ByteString.copyFrom(
+            Base64.getDecoder().decode(node.host().feed(key, "wg", "pubkey").strip()));
+    nextPrivateKey = key;
+    if (privateKey.isEmpty()) {
+      privateKey = key;
+    }
+  }
+
+  /// Makes the next step look at the kernel.
+  void forget() {
+    applied = null;
+  }
+
+  void follow(NetworkTable table) throws IOException {
+    var self = table.peers().get(node.nodeId());
+    if (self != null && self.getWireguardKey().equals(publicKey)) {
+      // The other nodes get the new key in the same update.
+      privateKey = nextPrivateKey;
+    }
+    if (applied == null) {
+      raise();
+    }
+    var configuration = configuration(table);
+    if (!configuration.equals(applied)) {
+      namespace.feed(configuration, "wg", "syncconf", link(), "/dev/stdin");
+      applied = configuration;
+    }
+  }
+
+  private void raise() throws IOException {
+    rules.repair(NO_INPUT_FROM_TASKS);
+    if (!namespace.links().contains(link())) {
+      if (program.isEmpty()) {
+        node.host()
+            .ip(List.of("link add %s netns %s type wireguard".formatted(link(), namespace.file())));
+      } else {
+        if (!node.host().links().contains(link())) {
+          node.host().run(program, link());
+        }
+        node.host().ip(List.of("link set %s netns %s".formatted(link(), namespace.file())));
+      }
+    }
+    var everywhere = node.dataAddress() instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
+    namespace.ip(
+        List.of(
+            "address replace %s dev %s".formatted(node.dataAddress().getHostAddress(), link()),
+            "link set %s mtu %d up".formatted(link(), MTU),
+            "route replace %s dev %s".formatted(everywhere, link())));
+  }
+
+  private String configuration(NetworkTable table) {
+    var text =
+        new StringBuilder(
+            "[Interface]\nPrivateKey=%s\nListenPort=%d\n".formatted(privateKey, port(table)));
+    for (var peer : table.peers().values()) {
+      var address = NumericAddress.parse(peer.getAddr()).orElse(null);
+      if (address != null
+          && peer.getWireguardKey().size() == KEY_BYTES
+          && !peer.getNodeId().equals(node.nodeId())) {
+        var host = address.getHostAddress();
+        text.append(
+            "[Peer]\nPublicKey=%s\nAllowedIPs=%s\nEndpoint=%s:%d\n"
+                .formatted(
+                    Base64.getEncoder().encodeToString(peer.getWireguardKey().toByteArray()),
+                    host,
+                    address instanceof Inet4Address ? host : "[" + host + "]",
+                    port(table)));
+      }
+    }
+    return text.toString();
+  }
+}

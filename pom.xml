@@ -31,6 +31,7 @@
     <!-- Runtime libraries. -->
     <bouncycastle.version>1.82</bouncycastle.version>
     <conscrypt.version>2.9.0</conscrypt.version>
+    <dnsjava.version>3.6.5</dnsjava.version>
     <grpc.version>1.83.0</grpc.version>
     <gson.version>2.13.2</gson.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -154,6 +155,11 @@
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dnsjava</groupId>
+        <artifactId>dnsjava</artifactId>
+        <version>${dnsjava.version}</version>
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>

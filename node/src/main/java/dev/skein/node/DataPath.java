@@ -62,17 +62,16 @@ final class DataPath {
     return pool;
   }
 
-  /// Network traffic has no address of its own: it uses the advertised one.
+  /// Resolves `--data-path-addr`, an IP address or an interface; empty stays empty.
   ///
-  /// @param given `--data-path-addr`; may be empty
-  /// @throws ApiException 400 if it differs from the advertised address
-  static void requireAdvertised(String given, NodeAddresses addresses) {
-    if (!given.isEmpty()
-        && !NodeAddresses.resolve("", given).advertiseHost().equals(addresses.advertiseHost())) {
+  /// @throws ApiException 400 if it is neither
+  static String address(String given) {
+    try {
+      return given.isEmpty() ? "" : NodeAddresses.resolve("", given).advertiseHost();
+    } catch (ApiException e) {
       throw refused(
-          ("DataPathAddr %s: an address of its own for the networks' traffic is not supported yet;"
-                  + " leave it out to use %s")
-              .formatted(given, addresses.advertiseHost()));
+          "DataPathAddr \"%s\" is neither an IP address nor an interface with one address"
+              .formatted(given));
     }
   }
 

@@ -46,6 +46,10 @@ final class LocalWorkers {
             record.getNodeId(),
             record.getNodeId(),
             InetAddress.getByName(record.getAdvertiseHost()),
+            InetAddress.getByName(
+                record.getDataPathAddr().isEmpty()
+                    ? record.getAdvertiseHost()
+                    : record.getDataPathAddr()),
             !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),
             openFiles.mesh(),
             files.worker(),

@@ -68,7 +68,7 @@ final class SwarmFounder {
   Member found(InitRequest request) throws Exception {
     requireValid(request);
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    DataPath.requireAdvertised(request.getDataPathAddr(), addresses);
+    var dataAddress = DataPath.address(request.getDataPathAddr());
     var settings = DataPath.of(request);
     requireUsable(addresses);
     var now = SystemClock.WALL.instant();
@@ -89,6 +89,7 @@ final class SwarmFounder {
     var identity = Identity.parse(keys.getPrivate(), certificate, root.getCertificate());
     var record =
         addresses.record().toBuilder()
+            .setDataPathAddr(dataAddress)
             .setNodeId(nodeId)
             .setClusterId(clusterId)
             .setRole(NodeRole.NODE_ROLE_MANAGER)
@@ -198,8 +199,7 @@ final class SwarmFounder {
   }
 
   /// A recovered cluster keeps its networks.
-  private static void requireUnchanged(InitRequest request, NodeAddresses addresses) {
-    DataPath.requireAdvertised(request.getDataPathAddr(), addresses);
+  private static void requireUnchanged(InitRequest request) {
     if (request.getDefaultAddrPoolCount() > 0
         || (request.getSubnetSize() != 0 && request.getSubnetSize() != Defaults.SUBNET_SIZE)
         || request.getDataPathPort() != 0) {
@@ -235,12 +235,14 @@ final class SwarmFounder {
             .orElseThrow(() -> new IOException(files.identity() + " is missing"));
     var addresses =
         NodeAddresses.of(record).changed(request.getListenAddr(), request.getAdvertiseAddr());
-    requireUnchanged(request, addresses);
+    requireUnchanged(request);
+    var dataAddress = DataPath.address(request.getDataPathAddr());
     stop.run();
     requireUsable(addresses);
     var changed =
         record.toBuilder()
             .mergeFrom(addresses.record())
+            .setDataPathAddr(dataAddress.isEmpty() ? record.getDataPathAddr() : dataAddress)
             .setRole(NodeRole.NODE_ROLE_MANAGER)
             .clearManagers()
             .addManagers(addresses.rpc())

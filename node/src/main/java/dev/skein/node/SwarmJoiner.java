@@ -71,7 +71,7 @@ final class SwarmJoiner {
       throw new ApiException(400, "at least 1 RemoteAddr is required to join");
     }
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    DataPath.requireAdvertised(request.getDataPathAddr(), addresses);
+    var dataAddress = DataPath.address(request.getDataPathAddr());
     var problem = addresses.problem();
     if (!problem.isEmpty() && !addresses.isLocal()) {
       throw new ApiException(400, problem);
@@ -91,6 +91,7 @@ final class SwarmJoiner {
     var subject = identity.subject();
     var record =
         addresses.record().toBuilder()
+            .setDataPathAddr(dataAddress)
             .setNodeId(subject.nodeId())
             .setClusterId(subject.clusterId())
             .setRole(NodeRole.NODE_ROLE_WORKER)

@@ -1,5 +1,6 @@
 package dev.skein.node;
 
+import dev.skein.overlay.NodeNetworks;
 import dev.skein.worker.Runtimes;
 import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.secret.MemoryDirectories;
@@ -8,8 +9,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 
-/// Cleans up after the tasks of a daemon that was killed or left its swarm: processes, containers
-/// and cgroups.
+/// Cleans up after the tasks of a daemon that was killed or left its swarm: processes, containers,
+/// networks and cgroups.
 public final class TaskLeftovers {
 
   private TaskLeftovers() {}
@@ -30,6 +31,8 @@ public final class TaskLeftovers {
     try (var runtimes =
         Runtimes.open(files.worker(), record.get().getNodeId(), List.of(), SystemClock.STEADY)) {
       runtimes.purge();
+    } finally {
+      NodeNetworks.purge(record.get().getNodeId());
     }
   }
 }

@@ -14,6 +14,7 @@ import java.util.random.RandomGenerator;
 /// @param nodeId this node's id in the cluster
 /// @param daemonId separates the daemons of one machine; stays the same when a daemon restarts
 /// @param address where other nodes reach this node's tasks and mesh
+/// @param dataAddress where other nodes send the traffic of overlay networks
 /// @param everyAddress whether published ports are served on all addresses of the machine; false
 ///     when other nodes share the machine
 /// @param meshDescriptorsMax file descriptors for the clients of published ports
@@ -31,6 +32,7 @@ public record WorkerConfig(
     String nodeId,
     String daemonId,
     InetAddress address,
+    InetAddress dataAddress,
     boolean everyAddress,
     int meshDescriptorsMax,
     Path directory,

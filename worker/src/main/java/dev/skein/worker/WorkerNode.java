@@ -6,6 +6,8 @@ import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.overlay.HostTaskNetwork;
+import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;
@@ -48,6 +50,8 @@ public final class WorkerNode implements AutoCloseable {
 
   private final Runtimes runtimes;
   private final IngressMesh mesh;
+  private final MeshDriver driver;
+  private final NodeNetworks networks;
   private final LocalServer local;
   private final NodeDescriber describer;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
@@ -70,6 +74,15 @@ public final class WorkerNode implements AutoCloseable {
             MeshConfig.defaults(config.address())
                 .withEveryAddress(config.everyAddress())
                 .withDescriptorsMax(config.meshDescriptorsMax()),
+            config.nanoTime());
+    driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
+    networks =
+        new NodeNetworks(
+            Underlay.of(
+                config.nodeId(), config.address(), config.dataAddress(), config.everyAddress()),
+            System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
+            new HostTaskNetwork(
+                config.address(), config.everyAddress(), config.random(), driver::isPublished),
             config.nanoTime());
     describer =
         new NodeDescriber(
@@ -106,7 +119,6 @@ public final class WorkerNode implements AutoCloseable {
   /// Makes and starts the agent, which takes over the tasks of an earlier one.
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
-      var driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
       var address = config.address().getHostAddress();
       var made =
           new Agent(
@@ -120,12 +132,12 @@ public final class WorkerNode implements AutoCloseable {
                   Thread.ofPlatform().name("agent-", 0).factory()),
               connector,
               runtimes.byName(),
-              new HostTaskNetwork(
-                  config.address(), config.everyAddress(), config.random(), driver::isPublished),
+              networks,
               driver,
               FileJournal.open(config.directory().resolve("journal")),
-              describer.describe(),
+              description(),
               listener);
+      networks.start();
       agent.complete(made);
       made.start();
     } catch (IOException e) {
@@ -205,6 +217,7 @@ public final class WorkerNode implements AutoCloseable {
   /// This node's description for the managers.
   public NodeDescription description() {
     var description = describer.describe().toBuilder();
+    networks.describe(description);
     // Sorted, because the managers store every description that differs from the last.
     new TreeMap<>(
             mesh.status().failed().entrySet().stream()
@@ -273,6 +286,7 @@ public final class WorkerNode implements AutoCloseable {
       present.close();
     }
     mesh.close();
+    networks.close();
     runtimes.close();
     blocking.shutdown();
   }

@@ -6,6 +6,7 @@ import dev.skein.manager.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.NodeTls;
+import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.IssueCertificateRequest;
@@ -91,7 +92,7 @@ final class SimulatedWorker implements AutoCloseable {
   /// The tasks publish nothing.
   private static final class NoPorts implements TaskNetwork {
     @Override
-    public Attachment attach(String taskId, List<PortConfig> wanted, boolean keepTargets) {
+    public Attachment attach(AttachRequest request) {
       return new Attachment("127.0.0.1", List.of());
     }
 

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -48,6 +49,7 @@ public final class Agent implements AutoCloseable {
   private final AgentConfig config;
   private final ManagerConnector connector;
   private final Journal journal;
+  private final TaskNetwork network;
   private final Consumer<List<MeshService>> mesh;
   private final AgentListener listener;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
@@ -89,6 +91,7 @@ public final class Agent implements AutoCloseable {
     this.config = config;
     this.connector = connector;
     this.journal = journal;
+    this.network = network;
     this.mesh = mesh;
     this.listener = listener;
     this.description = description;
@@ -100,7 +103,7 @@ public final class Agent implements AutoCloseable {
             network,
             description.getHostname(),
             blocking,
-            new Prober(config.addr(), config.nanoTime()),
+            new Prober(config.addr(), network::ownNetwork, config.nanoTime()),
             files,
             TaskRunner.Patience.DEFAULT,
             this::taskEvent);
@@ -348,6 +351,12 @@ public final class Agent implements AutoCloseable {
             var open = session;
             if (open != null && open == Agent.this.session) {
               files.received(message);
+              if (message.hasNetworks()) {
+                var applied =
+                    NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
+                var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
+                network.update(message.getNetworks(), () -> open.send(answer));
+              }
               events.add(new AgentEvent.FromManager(message));
               open.taken();
             }

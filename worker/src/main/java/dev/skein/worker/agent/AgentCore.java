@@ -207,6 +207,7 @@ public final class AgentCore {
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
       // The agent keeps them apart from what the core saves.
       case FILES -> {}
+      // The agent itself passes networks on.
       // Heartbeats carry no data, and message types of newer managers are ignored.
       case NETWORKS, HEARTBEAT, MESSAGE_NOT_SET -> {}
     }

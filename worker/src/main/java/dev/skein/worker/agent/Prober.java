@@ -1,5 +1,7 @@
 package dev.skein.worker.agent;
 
+import dev.skein.overlay.Attachment;
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -9,7 +11,9 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /// Runs the probes of health checks. Thread-safe. A probe blocks, so call it from a virtual thread.
@@ -22,14 +26,17 @@ final class Prober {
   private static final String SHELL = "/bin/sh";
 
   private final String address;
-  private final SocketProbe sockets;
+  private final Function<String, Optional<Attachment>> ownNetwork;
+  private final LongSupplier nanoTime;
   private final Semaphore commands = new Semaphore(COMMANDS_MAX, true);
 
   /// @param address the node's address, where its tasks listen
+  /// @param ownNetwork the network of a task that has its own, by its id; it is probed from inside
   /// @param nanoTime a monotonic clock in nanoseconds
-  Prober(String address, LongSupplier nanoTime) {
+  Prober(String address, Function<String, Optional<Attachment>> ownNetwork, LongSupplier nanoTime) {
     this.address = address;
-    sockets = new SocketProbe(nanoTime);
+    this.ownNetwork = ownNetwork;
+    this.nanoTime = nanoTime;
   }
 
   /// Probes a task's health once, within its check's timeout.
@@ -41,6 +48,8 @@ final class Prober {
     var test = task.spec().getContainerSpec().getHealthcheck().getTestList();
     var words = test.subList(1, test.size());
     var timeout = check.timeout();
+    var inside = ownNetwork.apply(task.id()).map(Attachment::namespace).map(Namespace::new);
+    var sockets = new SocketProbe(inside.orElse(Namespace.HOST), nanoTime);
     try {
       return switch (test.getFirst()) {
         case "CMD" -> command(task.id(), runtime, words, timeout);
@@ -93,13 +102,16 @@ final class Prober {
         task.status().getPortsList().stream()
             .filter(port -> port.getProtocol() != Protocol.PROTOCOL_UDP)
             .toList();
-    if (words.isEmpty()) {
-      if (ports.isEmpty()) {
-        throw new IOException("the health check names no port and the task has none");
-      }
-      return new InetSocketAddress(address, ports.getFirst().getPublishedPort());
+    if (words.isEmpty() && ports.isEmpty()) {
+      throw new IOException("the health check names no port and the task has none");
     }
-    var wanted = Integer.parseInt(words.getFirst());
+    var wanted =
+        words.isEmpty() ? ports.getFirst().getTargetPort() : Integer.parseInt(words.getFirst());
+    var own = ownNetwork.apply(task.id());
+    if (own.isPresent()) {
+      return new InetSocketAddress(
+          own.get().addresses().stream().findFirst().orElse("127.0.0.1"), wanted);
+    }
     var assigned =
         ports.stream()
             .filter(port -> port.getTargetPort() == wanted)

@@ -1,11 +1,13 @@
 package dev.skein.worker.agent;
 
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.worker.runtime.Execution;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -20,16 +22,18 @@ final class SocketProbe {
   private static final int HEALTHY_FROM = 200;
   private static final int HEALTHY_BELOW = 400;
 
+  private final Namespace from;
   private final LongSupplier nanoTime;
 
-  SocketProbe(LongSupplier nanoTime) {
+  SocketProbe(Namespace from, LongSupplier nanoTime) {
+    this.from = from;
     this.nanoTime = nanoTime;
   }
 
   /// Healthy when the port accepts a connection.
   TaskEvent.Probed tcp(InetSocketAddress target, Duration timeout) {
     var deadline = nanoTime.getAsLong() + timeout.toNanos();
-    try (var socket = new Socket()) {
+    try (var socket = from.call(() -> SocketChannel.open().socket())) {
       socket.connect(target, left(deadline));
       return new TaskEvent.Probed(true, "");
     } catch (IOException e) {
@@ -41,7 +45,7 @@ final class SocketProbe {
   TaskEvent.Probed http(InetSocketAddress target, String path, Duration timeout) {
     var deadline = nanoTime.getAsLong() + timeout.toNanos();
     var what = "GET " + path;
-    try (var socket = new Socket()) {
+    try (var socket = from.call(() -> SocketChannel.open().socket())) {
       socket.connect(target, left(deadline));
       var request =
           "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: skein-health\r\nAccept: */*\r\n"

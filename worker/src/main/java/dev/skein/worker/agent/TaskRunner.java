@@ -228,7 +228,9 @@ final class TaskRunner {
   private void start(WorkerTask task) {
     try {
       var attached = attach(task);
-      var running = runtime(task).start(files.provide(spec(task, attached)));
+      var spec = files.provide(spec(task, attached));
+      var own = TaskSpecs.ownNetwork(attached);
+      var running = own == null ? runtime(task).start(spec) : runtime(task).start(spec, own);
       events.accept(task.id(), TaskEvent.Started.of(running, attached.ports()));
       watch(running);
     } catch (RuntimeRejection | IOException | RuntimeException e) {
@@ -249,8 +251,7 @@ final class TaskRunner {
     if (before != null) {
       return before;
     }
-    // Images are made to listen where their makers chose.
-    var attached = network.attach(task.id(), task.assignment().getPortsList(), !isProcess(task));
+    var attached = network.attach(TaskSpecs.attachRequest(task));
     given.put(task.id(), attached);
     return attached;
   }

@@ -1,5 +1,9 @@
 package dev.skein.worker.agent;
 
+import dev.skein.model.Networks;
+import dev.skein.overlay.AttachRequest;
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.Attachment;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Limits;
@@ -10,6 +14,7 @@ import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import java.util.ArrayList;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Converts the managers' task specifications for a runtime. Pure.
 final class TaskSpecs {
@@ -42,6 +47,38 @@ final class TaskSpecs {
         isProcess
             ? null
             : ContainerOptions.of(container).withLogDriver(task.spec().getLogDriver()));
+  }
+
+  /// Without a network in its spec a process shares the node's, and a container gets `bridge`.
+  static AttachRequest attachRequest(WorkerTask task) {
+    var spec = task.spec();
+    var isContainer = !spec.getRuntime().equals(ProcessRuntime.NAME);
+    var mode = Mode.OVERLAY;
+    if (spec.getNetworksCount() == 0) {
+      mode = isContainer ? Mode.BRIDGE : Mode.HOST;
+    } else if (Networks.joins(spec, Networks.HOST)) {
+      mode = Mode.HOST;
+    } else if (Networks.joins(spec, Networks.NONE)) {
+      mode = Mode.NONE;
+    } else if (Networks.joins(spec, Networks.BRIDGE)) {
+      mode = Mode.BRIDGE;
+    }
+    return new AttachRequest(
+        task.id(),
+        mode,
+        task.assignment().getTask().getAttachmentsList(),
+        task.assignment().getPortsList(),
+        // Images are made to listen where their makers chose.
+        isContainer,
+        spec.getContainerSpec().getDnsConfig().getNameserversList());
+  }
+
+  /// The namespace of an attachment; null on the node's network.
+  static ContainerOptions.@Nullable Network ownNetwork(Attachment attached) {
+    var namespace = attached.namespace();
+    return namespace == null
+        ? null
+        : new ContainerOptions.Network(namespace, attached.nameServers(), attached.addresses());
   }
 
   /// The signal that asks the task to end.

@@ -103,10 +103,11 @@ public record WorkerTask(
     return due == null || (probeAt != null && probeAt.isBefore(due)) ? probeAt : due;
   }
 
-  /// Whether the mesh may send connections to this task.
+  /// Whether the mesh or a virtual IP may send connections to this task.
   public boolean isPublished() {
-    return assignment.getPortsList().stream()
-        .anyMatch(port -> port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST);
+    return assignment.getTask().getAttachmentsCount() > 0
+        || assignment.getPortsList().stream()
+            .anyMatch(port -> port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST);
   }
 
   /// Whether the node can forget the task.

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,12 @@ public interface TaskRuntime extends AutoCloseable {
   /// Starts a prepared task and returns when its first process is about to execute the command. If
   /// that fails, the task ends at once with code 126 or 127, and its log says why.
   RunningTask start(TaskSpec spec) throws RuntimeRejection, IOException;
+
+  /// Starts a prepared task in a network namespace of its own.
+  default RunningTask start(TaskSpec spec, ContainerOptions.Network network)
+      throws RuntimeRejection, IOException {
+    return start(spec.withContainer(Objects.requireNonNull(spec.container()).withNetwork(network)));
+  }
 
   /// Takes over every task that an earlier runtime on this directory started, running or ended, by
   /// task id. Call it once, before anything else. Removes tasks that were never started, and

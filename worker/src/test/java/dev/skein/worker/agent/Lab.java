@@ -7,6 +7,7 @@ import dev.skein.manager.auth.Caller;
 import dev.skein.manager.dispatch.DispatcherService;
 import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.stats.ClusterStats;
+import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.Change;
@@ -478,9 +479,9 @@ final class Lab implements AutoCloseable {
     private final AtomicLong next = new AtomicLong(20_000);
 
     @Override
-    public Attachment attach(String taskId, List<PortConfig> wanted, boolean keepTargets) {
+    public Attachment attach(AttachRequest request) {
       var given =
-          wanted.stream()
+          request.ports().stream()
               .map(port -> port.toBuilder().setPublishedPort((int) next.incrementAndGet()).build())
               .toList();
       return new Attachment("127.0.0.1", given);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.Duration;
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.worker.runtime.Execution;
@@ -19,6 +20,7 @@ import java.net.NetworkInterface;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -33,7 +35,7 @@ final class ProberTest {
   private final SimulatedRuntime runtime = new SimulatedRuntime();
   private long now;
   private long passes;
-  private final Prober prober = new Prober("127.0.0.1", () -> now += passes);
+  private final Prober prober = new Prober("127.0.0.1", _ -> Optional.empty(), () -> now += passes);
   private Duration.Builder timeout = Duration.newBuilder().setSeconds(30);
   private ServerSocket server;
 
@@ -108,7 +110,7 @@ final class ProberTest {
                   host.completeExceptionally(e);
                 }
               });
-      new SocketProbe(System::nanoTime)
+      new SocketProbe(Namespace.HOST, System::nanoTime)
           .http(
               (InetSocketAddress) own.getLocalSocketAddress(),
               "/",

@@ -13,6 +13,7 @@ import dev.skein.worker.secret.TaskFiles;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -77,7 +78,7 @@ final class TaskRunnerTest {
         new Lab.SimulatedPorts(),
         "host",
         blocking,
-        new Prober("127.0.0.1", System::nanoTime),
+        new Prober("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
         new TaskFiles(new MemoryDirectories("runner-test")),
         new TaskRunner.Patience(operation, stop),
         (id, event) -> {

@@ -99,6 +99,7 @@ final class Launcher {
     command.add(Integer.toString(cgroups.size()));
     cgroups.forEach(cgroup -> command.add(cgroup.toString()));
     command.add(workdir.toString());
+    command.addAll(OwnNetwork.enter(directory, tools.shell()));
     var builder = builder(command, environment(spec, account), account, spec.command());
     return await(Priority.start(builder), spec.id());
   }
@@ -109,6 +110,7 @@ final class Launcher {
   /// @param marks variables that distinguish its processes from the task's own
   Process join(
       TaskSpec spec,
+      TaskDirectory directory,
       UserAccount account,
       List<Path> cgroups,
       Path workdir,
@@ -120,6 +122,7 @@ final class Launcher {
     command.add(Integer.toString(cgroups.size()));
     cgroups.forEach(cgroup -> command.add(cgroup.toString()));
     command.add(workdir.toString());
+    command.addAll(OwnNetwork.enter(directory, tools.shell()));
     var environment = environment(spec, account);
     environment.putAll(marks);
     return Priority.start(builder(command, environment, account, program));

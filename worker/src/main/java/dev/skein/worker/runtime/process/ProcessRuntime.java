@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.worker.disk.SetAside;
+import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -189,6 +190,13 @@ public final class ProcessRuntime implements TaskRuntime {
   }
 
   @Override
+  public RunningTask start(TaskSpec spec, ContainerOptions.Network network)
+      throws RuntimeRejection, IOException {
+    OwnNetwork.note(directory(spec.id()), network);
+    return start(spec);
+  }
+
+  @Override
   public RunningTask start(TaskSpec spec) throws RuntimeRejection, IOException {
     var directory = directory(spec.id());
     if (!Files.exists(directory.spec())) {
@@ -300,6 +308,7 @@ public final class ProcessRuntime implements TaskRuntime {
     var process =
         launcher.join(
             spec,
+            directory(taskId),
             account(spec),
             containment.joined(taskId, spec.limits()),
             workdir(spec, directory(taskId)),

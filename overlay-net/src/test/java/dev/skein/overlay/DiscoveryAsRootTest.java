@@ -1,0 +1,107 @@
+package dev.skein.overlay;
+
+import static dev.skein.overlay.Hosts.ask;
+import static dev.skein.overlay.Hosts.await;
+import static dev.skein.overlay.Hosts.dig;
+import static dev.skein.overlay.Hosts.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.overlay.kernel.Namespace;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/// Names, asked by `dig`, and virtual IPs.
+final class DiscoveryAsRootTest {
+
+  @RegisterExtension final Hosts hosts = new Hosts();
+
+  private Namespace clientOfTwoReplicas() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    hosts
+        .service("net", "web", "10.0.1.9")
+        .addNames("shop_web")
+        .addPortsBuilder()
+        .setTargetPort(80);
+    var host = hosts.host();
+    hosts.host().task("web.2", "net", "10.0.1.3/24");
+    return host.task("web.1", "net", "10.0.1.2/24");
+  }
+
+  @Test
+  void namesFollowReadiness() throws IOException {
+    var client = clientOfTwoReplicas();
+    hosts.flow(client, "127.0.0.11", 53).write(ByteBuffer.allocate(5));
+
+    assertThat(dig(client, "web SHOP_web web.net web +tcp")).hasSize(4).containsOnly("10.0.1.9");
+    assertThat(dig(client, "tasks.web")).containsExactlyInAnyOrder("10.0.1.2", "10.0.1.3");
+    assertThat(dig(client, "-x 10.0.1.3")).containsExactly("web.2.net.");
+    assertThat(client.run("dig", "@127.0.0.11", "web", "AAAA")).contains("NOERROR", "ANSWER: 0");
+    hosts.table("net").getServicesBuilder(0).clearVirtualIps();
+    hosts.ready("net", "web.2");
+    assertThat(dig(client, "tasks.web web web.1.net"))
+        .containsExactly("10.0.1.3", "10.0.1.3", "10.0.1.2");
+    assertThat(dig(client, "_80._tcp.web SRV _80._udp.web SRV"))
+        .containsExactly("0 1 80 web.2.net.");
+  }
+
+  @Test
+  void anAnswerThatExceedsADatagramComesWholeByTcp() throws IOException {
+    var client = clientOfTwoReplicas();
+    for (var i = 10; i < 208; i++) {
+      var table = hosts.table("net");
+      table.addEndpoints(
+          table.getEndpoints(0).toBuilder().setId("web." + i).setAddresses(0, "10.0.1." + i));
+    }
+    hosts.publish();
+
+    assertThat(dig(client, "+noedns +ignore tasks.web")).hasSizeBetween(10, 31);
+    assertThat(dig(client, "tasks.web")).hasSize(200);
+  }
+
+  @Test
+  void otherNamesGoUpstreamUnlessTheNetworkIsInternal() throws IOException {
+    hosts.network("open", "10.0.1.0/24");
+    hosts.network("closed", "10.0.2.0/24").setInternal(true);
+    var host = hosts.host();
+    var open = host.task("a", "open", "10.0.1.2/24");
+    var closed = host.task("b", "closed", "10.0.2.2/24");
+    var command =
+        hosts.wire.command(
+            "dnsmasq", "-d", "-R", "-C", "/dev/null", "--address=/example.org/203.0.113.7");
+    var server = new ProcessBuilder(command).start();
+    hosts.closeLater(() -> server.destroyForcibly().waitFor());
+
+    await("the upstream's answer", () -> dig(open, "example.org").equals(List.of("203.0.113.7")));
+    assertThat(dig(open, "+tcp example.org")).containsExactly("203.0.113.7");
+    assertThat(closed.run("dig", "@127.0.0.11", "example.org")).contains("SERVFAIL");
+  }
+
+  @Test
+  void aVirtualIpLeadsToTheReadyTasksInTurn() throws IOException {
+    var client = clientOfTwoReplicas();
+
+    assertThat(List.of(get(client, "10.0.1.9"), get(client, "10.0.1.9")))
+        .containsExactlyInAnyOrder("web.1 10.0.1.2", "web.2 10.0.1.2");
+    hosts.ready("net");
+    assertThatThrownBy(() -> get(client, "10.0.1.9")).isInstanceOf(ConnectException.class);
+  }
+
+  /// `-Dskein.rounds=1000` makes it the long test.
+  @Test
+  void connectionsFlowsAndNamesFollowEveryChangeOfEndpoints() throws IOException {
+    var client = clientOfTwoReplicas();
+    var flow = hosts.flow(client, "10.0.1.9", 80);
+    for (var i = 0; i < Integer.getInteger("skein.rounds", 30); i++) {
+      var task = "web." + (1 + i % 2);
+      hosts.ready("net", task);
+      assertThat(get(client, "10.0.1.9")).startsWith(task);
+      assertThat(ask(flow)).isEqualTo(task);
+      assertThat(dig(client, "tasks.web")).containsExactly("10.0.1." + (2 + i % 2));
+    }
+  }
+}

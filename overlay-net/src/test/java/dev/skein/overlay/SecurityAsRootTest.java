@@ -1,0 +1,124 @@
+package dev.skein.overlay;
+
+import static dev.skein.overlay.Hosts.await;
+import static dev.skein.overlay.Hosts.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.model.Networks;
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.proto.v1.Capability;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.nio.file.Files;
+import java.util.HexFormat;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/// What others on the wire can read and inject. WireGuard is `wireguard-go`, which every kernel
+/// runs.
+final class SecurityAsRootTest {
+
+  @RegisterExtension final Hosts hosts = new Hosts();
+
+  @Test
+  void aCaptureShowsThePlainNetworkButNotTheEncryptedOne() throws IOException {
+    hosts.network("plain", "10.0.1.0/24");
+    hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
+    var one = hosts.host("wireguard-go");
+    var two = hosts.host("wireguard-go");
+    var plain = one.task("a", "plain", "10.0.1.2/24");
+    var safe = one.task("b", "safe", "10.0.2.2/24");
+    two.task("postcard", "plain", "10.0.1.3/24");
+    two.task("loveletter", "safe", "10.0.2.3/24");
+    var file = hosts.directory.resolve("capture");
+    hosts.closeLater(() -> Files.delete(file));
+    var command = hosts.wire.command("tcpdump", "-nlA", "--immediate-mode", "-s2000", "-i", "h1");
+    var capture =
+        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(file.toFile()).start();
+    hosts.closeLater(() -> capture.destroyForcibly().waitFor());
+    await("the capture", () -> Files.readString(file).contains("listening on"));
+
+    assertThat(get(safe, "10.0.2.3")).isEqualTo("loveletter 10.0.2.2");
+    assertThat(safe.run("ping", "-c1", "-Mdo", "-s1362", "10.0.2.3")).contains("1 received");
+    get(plain, "10.0.1.3");
+    await("the plain answer", () -> Files.readString(file).contains("postcard"));
+    assertThat(Files.readString(file))
+        .contains("192.0.2.2.4790")
+        .doesNotContain("loveletter", "10.0.2.3");
+    // Not even a member gets plaintext into it.
+    assertThat(injects(two.own(), 4098, safe, "0a000202")).isFalse();
+  }
+
+  @Test
+  void aKeySurvivesTheDaemonsRestartAndIsRotated() throws IOException {
+    hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
+    var host = hosts.host("wireguard-go");
+    var a = host.task("a", "safe", "10.0.2.2/24");
+    hosts.host("wireguard-go").task("b", "safe", "10.0.2.3/24");
+    var key = host.description().getWireguardKey();
+
+    host.networks.close();
+    host.start("a");
+    assertThat(host.description().getWireguardKey()).isEqualTo(key);
+    assertThat(get(a, "10.0.2.3")).startsWith("b");
+    hosts.pass(NodeNetworks.KEY_PERIOD);
+    hosts.publish();
+    assertThat(host.description().getWireguardKey()).isNotEqualTo(key);
+    assertThat(get(a, "10.0.2.3")).startsWith("b");
+  }
+
+  @Test
+  void aNodeWithoutWireGuardRefusesAnEncryptedNetwork() throws IOException {
+    hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
+    var host = hosts.host("no-wireguard");
+
+    assertThat(host.description().getCapabilitiesList())
+        .filteredOn(Capability::getAvailable)
+        .extracting(Capability::getName)
+        .containsExactly(Networks.OVERLAY_CAPABILITY);
+    assertThatThrownBy(() -> host.task("a", "safe", "10.0.2.2/24"))
+        .hasMessageContaining("can't encrypt network safe: no-wireguard is missing");
+    assertThat(host.place.directory()).doesNotExist();
+  }
+
+  @Test
+  void onlyMembersThemselvesMaySendVxlan() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    var one = hosts.host();
+    var member = hosts.host();
+    var victim = one.task("a", "net", "10.0.1.2/24");
+    var near = hosts.serve(one.attach("near", Mode.BRIDGE, List.of()), "near");
+    var far = hosts.serve(member.attach("far", Mode.BRIDGE, List.of()), "far");
+
+    for (var other : List.of(hosts.wire, near, far)) {
+      assertThat(injects(other, 4097, victim, "0a000102")).as(other.toString()).isFalse();
+    }
+    await("a member's packet", () -> injects(member.own(), 4097, victim, "0a000102"));
+  }
+
+  /// Whether a datagram in a hand-made VXLAN packet to the first host reaches its task.
+  private boolean injects(Namespace from, int vni, Namespace task, String hexAddress)
+      throws IOException {
+    var header = "4500001d000000004011%04x" + hexAddress.substring(0, 6) + "07" + hexAddress;
+    var words = ByteBuffer.wrap(HexFormat.of().parseHex(header.formatted(0))).asCharBuffer();
+    var checksum = 0xffff - words.chars().sum() % 0xffff;
+    var vxlanAndEthernet = "08000000%06x000242%s0200000000070800".formatted(vni, hexAddress);
+    var toPort81 = "005100510009000000";
+    var packet = HexFormat.of().parseHex(vxlanAndEthernet + header.formatted(checksum) + toPort81);
+    try (var listener = task.call(() -> DatagramChannel.open().bind(new InetSocketAddress(81)))) {
+      hosts.flow(from, "192.0.2.1", 4789).write(ByteBuffer.wrap(packet));
+      listener.socket().setSoTimeout(200);
+      listener.socket().receive(new DatagramPacket(new byte[1], 1));
+      return true;
+    } catch (SocketTimeoutException e) {
+      return false;
+    }
+  }
+}

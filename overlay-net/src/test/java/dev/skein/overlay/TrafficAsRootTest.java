@@ -1,0 +1,164 @@
+package dev.skein.overlay;
+
+import static dev.skein.overlay.Hosts.STRANGER;
+import static dev.skein.overlay.Hosts.ask;
+import static dev.skein.overlay.Hosts.dig;
+import static dev.skein.overlay.Hosts.get;
+import static dev.skein.overlay.Hosts.isCutOff;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/// Who reaches whom, between real namespaces.
+final class TrafficAsRootTest {
+
+  @RegisterExtension final Hosts hosts = new Hosts();
+
+  @Test
+  void tasksReachEachOtherAcrossHostsInAllSubnets() throws IOException {
+    hosts.network("net", "10.0.1.0/24", "10.0.2.0/24", "fd00:1::/64");
+    hosts.service("net", "b", "10.0.1.9", "fd00:1::9");
+    var a = hosts.host().task("a", "net", "10.0.1.2/24", "fd00:1::2/64");
+    hosts.host().task("b", "net", "10.0.2.3/24", "fd00:1::3/64");
+
+    assertThat(get(a, "10.0.2.3")).isEqualTo("b 10.0.1.2");
+    assertThat(ask(hosts.flow(a, "10.0.2.3", 80))).isEqualTo("b");
+    assertThat(dig(a, "b AAAA")).containsExactly("fd00:1::9");
+    assertThat(get(a, "fd00:1::9")).isEqualTo("b fd00:1:0:0:0:0:0:2");
+    assertThat(a.run("ip", "link", "show", "eth0")).contains("mtu 1450");
+    assertThat(a.run("ping", "-c1", "-Mdo", "-s1422", "10.0.2.3")).contains("1 received");
+  }
+
+  @Test
+  void networksWithTheSameSubnetStayApart() throws IOException {
+    hosts.network("red", "10.0.1.0/24");
+    hosts.network("blue", "10.0.1.0/24");
+    var one = hosts.host();
+    var two = hosts.host();
+    var red = one.task("red.1", "red", "10.0.1.2/24");
+    var blue = one.task("blue.1", "blue", "10.0.1.2/24");
+    two.task("red.2", "red", "10.0.1.3/24");
+    two.task("blue.2", "blue", "10.0.1.3/24");
+    one.task("blue.3", "blue", "10.0.1.4/24");
+
+    assertThat(get(red, "10.0.1.3")).startsWith("red.2");
+    assertThat(get(blue, "10.0.1.3")).startsWith("blue.2");
+    assertThat(isCutOff(red, "10.0.1.4")).isTrue();
+    assertThat(dig(red, "blue.2")).isEmpty();
+    var both =
+        List.of(one.allocate("x", "red", "10.0.1.5/24"), one.allocate("x", "blue", "10.0.1.6/24"));
+    assertThatThrownBy(() -> one.attach("x", Mode.OVERLAY, both))
+        .hasMessageContaining("red and blue overlap");
+  }
+
+  @Test
+  void eachKindOfNetworkLeadsWhereItShouldUnderForwardDrop() throws IOException {
+    hosts.network("open", "10.0.1.0/24");
+    hosts.network("closed", "10.0.2.0/24").setInternal(true);
+    var host = hosts.host();
+    hosts.serve(hosts.wire, "world");
+    host.own().run("iptables", "-P", "FORWARD", "DROP");
+    var open = host.task("open", "open", "10.0.1.2/24");
+    var published =
+        host.attach(
+            "closed",
+            Mode.OVERLAY,
+            List.of(host.allocate("closed", "closed", "10.0.2.2/24")),
+            port(Protocol.PROTOCOL_TCP));
+    var closed = hosts.serve(published, "closed");
+    var none = hosts.serve(host.attach("none", Mode.NONE, List.of()), "none");
+    var first = hosts.serve(host.attach("first", Mode.BRIDGE, List.of()), "first");
+    var second = host.attach("second", Mode.BRIDGE, List.of());
+    hosts.serve(second, "second");
+
+    assertThat(get(open, STRANGER)).isEqualTo("world 192.0.2.1");
+    assertThat(isCutOff(closed, STRANGER)).isTrue();
+    assertThat(get(hosts.wire, host.address(), published.ports().getFirst().getPublishedPort()))
+        .startsWith("closed");
+    assertThat(isCutOff(none, STRANGER)).isTrue();
+    assertThat(get(first, second.addresses().getFirst())).startsWith("second");
+    assertThat(isCutOff(open, second.addresses().getFirst())).isTrue();
+    hosts.wire.ip(List.of("route add default via " + host.address()));
+    assertThat(isCutOff(hosts.wire, second.addresses().getFirst())).isTrue();
+    assertThat(host.own().run("iptables", "-S", "FORWARD")).contains("-i skt+");
+    host.leave();
+    assertThat(host.own().run("iptables", "-S", "FORWARD")).isEqualTo("-P FORWARD DROP\n");
+  }
+
+  @Test
+  void aPortLeadsToItsTaskFromEverywhereAndKeepsTheClientsAddress() throws IOException {
+    var host = hosts.host();
+    var attached =
+        host.attach(
+            "old",
+            Mode.BRIDGE,
+            List.of(),
+            port(Protocol.PROTOCOL_TCP),
+            port(Protocol.PROTOCOL_UDP));
+    var task = hosts.serve(attached, "old");
+    var tcp = attached.ports().getFirst().getPublishedPort();
+    var flow =
+        hosts.flow(hosts.wire, host.address(), attached.ports().getLast().getPublishedPort());
+
+    assertThat(attached.environment()).containsEntry("PORT", "80");
+    assertThat(get(hosts.wire, host.address(), tcp)).isEqualTo("old " + STRANGER);
+    assertThat(get(host.own(), "127.0.0.1", tcp)).startsWith("old");
+    assertThat(get(task, host.address(), tcp)).startsWith("old");
+    assertThat(ask(flow)).isEqualTo("old");
+    host.networks.detach("old");
+    hosts.serve(host.attach("new", Mode.BRIDGE, List.of(), attached.ports().getLast()), "new");
+    assertThat(ask(flow)).isEqualTo("new");
+  }
+
+  @Test
+  void nodesOnLoopbackAddressesShareOneKernel() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    var one = hosts.node(hosts.wire, "127.0.1.1", "");
+    var two = hosts.node(hosts.wire, "127.0.1.2", "");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    assertThat(hosts.wire.run("nft", "list", "ruleset")).isEmpty();
+    var a = one.task("a", "net", "10.0.1.2/24");
+    var b =
+        two.attach(
+            "b",
+            Mode.OVERLAY,
+            List.of(two.allocate("b", "net", "10.0.1.3/24")),
+            port(Protocol.PROTOCOL_TCP));
+    hosts.serve(b, "b");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+
+    assertThat(get(a, "10.0.1.3")).isEqualTo("b 10.0.1.2");
+    one.leave();
+    assertThat(get(hosts.wire, two.address(), b.ports().getFirst().getPublishedPort()))
+        .startsWith("b");
+  }
+
+  @Test
+  void aRunningContainerJoinsAndLeavesANetwork() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    var host = hosts.host();
+    host.task("db", "net", "10.0.1.2/24");
+    var shell = hosts.serve(host.attach("shell", Mode.BRIDGE, List.of()), "shell");
+
+    host.networks.reconnect("shell", List.of(host.allocate("shell", "net", "10.0.1.3/24")));
+    assertThat(get(shell, dig(shell, "db").getFirst())).isEqualTo("db 10.0.1.3");
+    host.networks.reconnect("shell", List.of());
+    assertThat(isCutOff(shell, "10.0.1.2")).isTrue();
+  }
+
+  private static PortConfig port(Protocol protocol) {
+    return PortConfig.newBuilder()
+        .setProtocol(protocol)
+        .setTargetPort(80)
+        .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
+        .build();
+  }
+}

@@ -68,6 +68,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
     var resolver = Files.writeString(directory.resolve("resolv.conf"), "nameserver " + STRANGER);
     cleanup.push(() -> Files.delete(resolver));
     wire = namespace("wire");
+    wire.sysctl("net.bridge.bridge-nf-call-iptables", "0");
     wire.ip(
         List.of(
             "link add br0 up address 02:00:00:00:00:01 type bridge",

@@ -42,6 +42,7 @@
     <cron-utils.version>9.2.1</cron-utils.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml.version>2.10</snakeyaml.version>
+    <tomlj.version>2.2.0</tomlj.version>
 
     <!-- Test libraries. -->
     <archunit.version>1.5.0</archunit.version>
@@ -175,6 +176,11 @@
         <groupId>org.jspecify</groupId>
         <artifactId>jspecify</artifactId>
         <version>${jspecify.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.tomlj</groupId>
+        <artifactId>tomlj</artifactId>
+        <version>${tomlj.version}</version>
       </dependency>
       <dependency>
         <groupId>org.snakeyaml</groupId>

@@ -61,6 +61,10 @@ public final class Runtimes implements AutoCloseable {
     return containers.volumes();
   }
 
+  ContainerRuntime containers() {
+    return containers;
+  }
+
   Collection<TaskRuntime> all() {
     return byName().values();
   }

@@ -14,11 +14,13 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
+import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.ManagerConnector;
 import dev.skein.worker.agent.MeshDriver;
 import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.runtime.TaskUsage;
+import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.BindableService;
@@ -30,6 +32,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -54,6 +57,7 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeNetworks networks;
   private final LocalServer local;
   private final NodeDescriber describer;
+  private final ImageService images;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
@@ -102,12 +106,18 @@ public final class WorkerNode implements AutoCloseable {
             .name("node-stats")
             .unstarted(() -> measure(new StatsSampler(config.nanoTime())));
     watcher = Thread.ofVirtual().name("node-description").unstarted(this::watchDescription);
+    images =
+        new ImageService(
+            runtimes.containers(),
+            new ImageQuestions(() -> Optional.ofNullable(present()).flatMap(Agent::leader)),
+            config.clock());
     local = new LocalServer(localServices());
   }
 
   private List<BindableService> localServices() {
     var services = new ArrayList<BindableService>();
     services.add(new VolumeService(runtimes.volumes()));
+    services.add(images);
     return services;
   }
 
@@ -210,6 +220,7 @@ public final class WorkerNode implements AutoCloseable {
       LockSupport.parkNanos(DESCRIBE_PERIOD.toNanos());
       if (!closed) {
         tell(present -> present.describe(description()));
+        images.relieveDisk();
       }
     }
   }

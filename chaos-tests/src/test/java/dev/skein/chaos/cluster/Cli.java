@@ -30,10 +30,17 @@ public final class Cli {
       List.of("The swarm does not have a leader", "This node is joining or starting");
 
   private final String host;
+  private final String home;
 
   /// @param host as for `--host`
   public Cli(String host) {
+    this(host, "/nonexistent");
+  }
+
+  /// @param home the user's home directory
+  public Cli(String host, String home) {
     this.host = host;
+    this.home = home;
   }
 
   /// Runs a command.
@@ -45,7 +52,7 @@ public final class Cli {
         new CommandContext(
             new PrintStream(out, true, UTF_8),
             new PrintStream(err, true, UTF_8),
-            Map.of("SKEIN_HOST", host, "HOME", "/nonexistent", "TZ", "UTC"),
+            Map.of("SKEIN_HOST", host, "HOME", home, "TZ", "UTC"),
             InstantSource.system(),
             System::nanoTime,
             new Patience(begin + PATIENCE.toNanos()),

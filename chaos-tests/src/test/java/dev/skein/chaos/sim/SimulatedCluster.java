@@ -143,6 +143,7 @@ public final class SimulatedCluster {
       worker.cutOff(false);
       worker.stall(false);
       worker.fillDisk(false);
+      worker.slowRegistry(false);
     }
     user.repair();
   }
@@ -177,13 +178,14 @@ public final class SimulatedCluster {
     if (calm) {
       return;
     }
-    switch (chance.below(11)) {
+    switch (chance.below(12)) {
       case 0, 1 -> changeLeader();
       case 2 -> powerFailure(someWorker());
       case 3 -> agentCrash(someWorker());
       case 4 -> partition(someWorker());
       case 5 -> stall(someWorker());
       case 6 -> fillDisk(someWorker());
+      case 7 -> slowRegistry(someWorker());
       default -> processFailure(someWorker());
     }
     time.after(chance.millis(200, 6_000), this::somethingBreaks);
@@ -244,6 +246,11 @@ public final class SimulatedCluster {
   private void fillDisk(SimulatedWorker worker) {
     worker.fillDisk(true);
     time.after(chance.millis(5_000, 40_000), () -> worker.fillDisk(false));
+  }
+
+  private void slowRegistry(SimulatedWorker worker) {
+    worker.slowRegistry(true);
+    time.after(chance.millis(5_000, 40_000), () -> worker.slowRegistry(false));
   }
 
   private void processFailure(SimulatedWorker worker) {

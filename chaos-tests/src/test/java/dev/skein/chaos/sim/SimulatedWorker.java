@@ -57,6 +57,7 @@ final class SimulatedWorker {
   private boolean cutOff;
   private boolean stalled;
   private boolean diskFull;
+  private boolean slowRegistry;
   private boolean left;
 
   /// @param address the node's IP address
@@ -170,6 +171,11 @@ final class SimulatedWorker {
   /// While the disk is full, the machine can't prepare tasks.
   void fillDisk(boolean full) {
     diskFull = full;
+  }
+
+  /// While the registry is slow, a pull takes up to 40 s, and about every third breaks off.
+  void slowRegistry(boolean slow) {
+    slowRegistry = slow;
   }
 
   /// Ends a process, as if by itself.
@@ -366,13 +372,7 @@ final class SimulatedWorker {
   private void run(WorkerTask task, TaskEffect what) {
     var taskId = task.id();
     switch (what) {
-      case PREPARE ->
-          tell(
-              taskId,
-              diskFull || chance.in(100)
-                  ? new TaskEvent.PrepareFailed("no space left on device")
-                  : new TaskEvent.Prepared(),
-              chance.millis(1, 300));
+      case PREPARE -> pull(taskId, slowRegistry ? chance.between(1, 20) : 0);
       case START -> {
         var started = started(task);
         processes.put(taskId, new SimulatedProcess(started, task.spec(), time.now(), chance));
@@ -401,6 +401,36 @@ final class SimulatedWorker {
         tell(taskId, new TaskEvent.Removed(), chance.millis(1, 20));
       }
     }
+  }
+
+  /// Pulls layer by layer, as long as the agent lives and wants the task; then prepares it.
+  private void pull(String taskId, int layersLeft) {
+    if (layersLeft == 0) {
+      tell(
+          taskId,
+          diskFull || chance.in(100)
+              ? new TaskEvent.PrepareFailed("no space left on device")
+              : new TaskEvent.Prepared(),
+          chance.millis(1, 300));
+      return;
+    }
+    var life = agentLife;
+    time.after(
+        chance.millis(100, 2_000),
+        () -> {
+          var task = agent == null || life != agentLife ? null : agent.tasks().get(taskId);
+          if (task == null) {
+            return;
+          }
+          if (task.isUnwanted()) {
+            on(new AgentEvent.OfTask(taskId, new TaskEvent.Spared()));
+          } else if (chance.in(25)) {
+            on(new AgentEvent.OfTask(taskId, new TaskEvent.PrepareFailed("the registry is gone")));
+          } else {
+            on(new AgentEvent.OfTask(taskId, new TaskEvent.Preparing(layersLeft + " layers left")));
+            pull(taskId, layersLeft - 1);
+          }
+        });
   }
 
   private TaskEvent.Started started(WorkerTask task) {

@@ -79,6 +79,8 @@ final class AccessStoryTest {
           Map.entry("skein.v1.CertificateAuthority/IssueCertificate", ALL),
           Map.entry("skein.v1.Dispatcher/Session", MEMBERS),
           Map.entry("skein.v1.Dispatcher/PublishLogs", MEMBERS),
+          Map.entry("skein.v1.Dispatcher/GetRegistryAuth", MEMBERS),
+          Map.entry("skein.v1.Dispatcher/FindNamedImages", MEMBERS),
           Map.entry("skein.v1.Membership/JoinRaft", MANAGERS),
           Map.entry("skein.v1.Membership/LeaveRaft", MANAGERS),
           Map.entry("skein.v1.Control/Get", MANAGERS),
@@ -98,6 +100,10 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Control/RemoveObject", MANAGERS),
           Map.entry("skein.v1.Control/Logs", MANAGERS),
           Map.entry("skein.v1.Control/Events", MANAGERS));
+
+  /// Services within a daemon, which no port serves.
+  private static final Set<String> LOCAL =
+      Set.of("skein.v1.Images", "skein.v1.Containers", "skein.v1.Volumes");
 
   @Test
   void eachRpcIsOpenToTheRolesThatItIsForAndToNobodyElse() throws Exception {
@@ -158,6 +164,9 @@ final class AccessStoryTest {
               Class.forName(ControlGrpc.class.getPackageName() + "." + name)
                   .getMethod("getServiceDescriptor")
                   .invoke(null);
+      if (LOCAL.contains(service.getName())) {
+        continue;
+      }
       for (var method : service.getMethods()) {
         methods.put(method.getFullMethodName(), method);
       }

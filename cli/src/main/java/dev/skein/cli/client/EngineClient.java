@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +43,7 @@ public final class EngineClient implements Closeable {
   private final int timeoutSeconds;
   private volatile @Nullable HttpConnection connection;
   private long index;
+  private String registryAuth = "";
 
   /// @param tls the client's certificate and trusted authorities for a TCP endpoint; null for plain
   ///     TCP and for Unix endpoints
@@ -66,6 +68,12 @@ public final class EngineClient implements Closeable {
   /// The Raft index of the last answer: of the change made or the state read; 0 without one.
   public long index() {
     return index;
+  }
+
+  /// Sends a login for a registry with all further requests.
+  public void useRegistryAuth(JsonObject login) {
+    registryAuth =
+        Base64.getUrlEncoder().encodeToString(Json.write(login).getBytes(StandardCharsets.UTF_8));
   }
 
   /// Fetches an object.
@@ -117,9 +125,9 @@ public final class EngineClient implements Closeable {
     return call("POST", target, body);
   }
 
-  /// Sends a DELETE.
-  public void delete(String target) throws IOException {
-    call("DELETE", target, null);
+  /// Sends a DELETE, and returns the answer.
+  public JsonElement delete(String target) throws IOException {
+    return call("DELETE", target, null);
   }
 
   /// Reads an object, changes it and writes it with the version that was read.
@@ -143,7 +151,12 @@ public final class EngineClient implements Closeable {
 
   /// Opens a stream that lasts until the daemon ends it or this client is closed.
   public Stream stream(String target) throws IOException {
-    HttpConnection.Response response = send("GET", target, null);
+    return stream("GET", target);
+  }
+
+  /// As [#stream(String)], with another method.
+  public Stream stream(String method, String target) throws IOException {
+    HttpConnection.Response response = send(method, target, null);
     if (response.status() >= 400) {
       throw refusal(response);
     }
@@ -237,7 +250,7 @@ public final class EngineClient implements Closeable {
       connection = current;
     }
     try {
-      return current.exchange(method, target, "skein", json);
+      return current.exchange(method, target, "skein", registryAuth, json);
     } catch (IOException e) {
       close();
       throw e;

@@ -66,11 +66,15 @@ final class HttpConnection implements Closeable {
   }
 
   /// Sends a request and reads the head of its answer.
-  Response exchange(String method, String target, String host, byte @Nullable [] json)
+  Response exchange(
+      String method, String target, String host, String registryAuth, byte @Nullable [] json)
       throws IOException {
     StringBuilder head = new StringBuilder(200);
     head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: ").append(host);
     head.append("\r\nUser-Agent: skein\r\nAccept: application/json\r\n");
+    if (!registryAuth.isEmpty()) {
+      head.append("X-Registry-Auth: ").append(registryAuth).append("\r\n");
+    }
     if (json != null) {
       head.append("Content-Type: application/json\r\nContent-Length: ").append(json.length);
       head.append("\r\n");

@@ -55,6 +55,8 @@ public sealed interface Command {
     SERVICES,
     /// Volumes.
     VOLUMES,
+    /// Images of the node.
+    IMAGES,
     /// Configs.
     CONFIGS,
     /// Secrets.

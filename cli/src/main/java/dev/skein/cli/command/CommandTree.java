@@ -22,6 +22,9 @@ final class CommandTree {
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
             new Entry("task", "Inspect tasks", TaskInspection::group),
+            new Entry("image", "Manage the images of this node", ImageCommands::group),
+            new Entry("login", "Log in to a registry", LoginCommands::login),
+            new Entry("logout", "Log out from a registry", LoginCommands::logout),
             new Entry(
                 "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
             new Entry(
@@ -51,6 +54,9 @@ final class CommandTree {
       case "stats" -> "'skein top'";
       case "stop", "kill" -> "'skein service scale SERVICE=0' or 'skein service rm SERVICE'";
       case "init", "join", "leave" -> "'skein swarm " + word + "'";
+      case "images" -> "'skein image ls'";
+      case "pull" -> "'skein image pull'";
+      case "rmi" -> "'skein image rm'";
       case "up", "down" -> "'skein dev " + word + "' for a local cluster";
       default -> null;
     };

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.EngineClient;
@@ -127,6 +128,7 @@ final class CompletionCommand {
       case NOTHING -> List.of();
       case WORDS -> leaf.words();
       case VOLUMES -> fromDaemon(context, "/volumes", "Name");
+      case IMAGES -> fromDaemon(context, "/images/json", "RepoTags");
       case NODES -> fromDaemon(context, "/nodes", "Description.Hostname");
       case NETWORKS -> fromDaemon(context, "/networks", "Name");
       case SERVICES -> fromDaemon(context, "/services", "Spec.Name");
@@ -150,7 +152,12 @@ final class CompletionCommand {
           target.equals("/volumes")
               ? Json.array(client.object(target), "Volumes")
               : client.list(target)) {
-        names.add(Json.text(object, path));
+
+        if (Json.at(object, path) instanceof JsonArray several) {
+          several.forEach(name -> names.add(name.getAsString()));
+        } else {
+          names.add(Json.text(object, path));
+        }
       }
     } catch (IOException noDaemon) {
       // Offer nothing; a message would spoil the line being typed.

@@ -24,6 +24,7 @@ final class ServiceCreate {
             "Create a service and wait until its tasks run. With --process, tasks are processes"
                 + " of the host: COMMAND is the program.")
         .flags(ServiceFlags.create())
+        .flags(ImagePinning.FLAGS)
         .arguments(1, Integer.MAX_VALUE)
         .optionsFirst()
         .examples(
@@ -43,6 +44,7 @@ final class ServiceCreate {
       throws IOException {
     JsonObject spec = spec(context, arguments);
     FileFlags.apply(spec, arguments, client);
+    ImagePinning.apply(context, arguments, client, spec, "");
     JsonElement created = client.post("/services/create", spec);
     ServiceCommands.warn(context, created);
     String id = Json.text(created, "ID");

@@ -26,6 +26,7 @@ final class ServiceUpdate {
             "Change a service and wait until its tasks are replaced. For a process service,"
                 + " COMMAND with its arguments replaces the ones it has.")
         .flags(ServiceFlags.update())
+        .flags(ImagePinning.FLAGS)
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
@@ -59,7 +60,9 @@ final class ServiceUpdate {
                     JsonObject read = ServiceCommands.require(client, name);
                     JsonObject spec = Json.make(read, "Spec");
                     NetworkFlags.remove(spec, arguments, client);
+                    String before = ImagePinning.image(spec);
                     edit(context, spec, arguments, command);
+                    ImagePinning.apply(context, arguments, client, spec, before);
                     FileFlags.apply(spec, arguments, client);
                     ServiceCommands.warn(context, post(client, read, spec, false));
                     return read;

@@ -137,15 +137,22 @@ final class TaskListing {
     String node = Json.text(task, "NodeID");
     row.addProperty("Node", nodes.getOrDefault(node, node));
     row.addProperty("DesiredState", Human.capital(Json.text(task, "DesiredState")));
-    Instant since = Human.instant(Json.text(task, "Status.Timestamp"));
-    row.addProperty(
-        "CurrentState",
-        Human.capital(Json.text(task, "Status.State"))
-            + (since == null ? "" : " " + Human.ago(since, context.now())));
+    row.addProperty("CurrentState", currentState(task));
     row.addProperty("Error", error(task));
     row.addProperty("Ports", hostPorts(task));
     Instant created = Human.instant(Json.text(task, "CreatedAt"));
     return new Row(name, created == null ? Instant.EPOCH : created, row);
+  }
+
+  /// The state with its age, or with how far the pull of the image is.
+  private String currentState(JsonObject task) {
+    String state = Human.capital(Json.text(task, "Status.State"));
+    String message = Json.text(task, "Status.Message");
+    if (state.equals("Preparing") && message.endsWith("%")) {
+      return state + " " + message;
+    }
+    Instant since = Human.instant(Json.text(task, "Status.Timestamp"));
+    return since == null ? state : state + " " + Human.ago(since, context.now());
   }
 
   private String error(JsonObject task) {

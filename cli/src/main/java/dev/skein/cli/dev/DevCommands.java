@@ -70,9 +70,12 @@ public final class DevCommands implements CommandProvider {
             Flag.bool(
                 "isolated",
                 "Give each node a network and a disk of its own, for experiments (root)"),
-            Flag.bool("demo", "Create a service, call it through every node, scale it"))
+            Flag.bool("demo", "Create a service, call it through every node, scale it"),
+            Flag.string(
+                "image", "string", "With --demo: run containers of this image (root, containerd)"))
         .examples(
             "skein dev up --demo",
+            "skein dev up --demo --image traefik/whoami",
             "skein dev up --managers 1 --workers 0",
             "skein dev up --isolated")
         .does(
@@ -94,10 +97,13 @@ public final class DevCommands implements CommandProvider {
                     "--demo calls the nodes from this machine's network, which --isolated nodes are"
                         + " not in");
               }
+              if (arguments.has("image") && !arguments.is("demo")) {
+                throw new UsageException("--image needs --demo");
+              }
               cluster.up(managers, workers, isolated);
               show(context, cluster);
               if (arguments.is("demo")) {
-                new DevDemo(context, cluster).run();
+                new DevDemo(context, cluster).run(arguments.text("image"));
               }
               tellHowToUse(context, cluster);
               return ExitCode.SUCCESS;

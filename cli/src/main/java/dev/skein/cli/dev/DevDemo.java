@@ -1,14 +1,18 @@
 package dev.skein.cli.dev;
 
+import dev.skein.cli.client.Query;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.FailureException;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// The demo: a service with three replicas, called through every node, then scaled. Prints its
 /// commands as a user would type them.
@@ -17,6 +21,7 @@ final class DevDemo {
   static final int PORT = 8080;
 
   private static final String SERVICE = "web";
+  private static final List<Integer> WEB_PORTS = List.of(80, 8080, 8000, 3000);
   private static final int SECONDS = 60;
   private static final int CALL_TIMEOUT_MS = 5_000;
 
@@ -28,28 +33,40 @@ final class DevDemo {
     this.cluster = cluster;
   }
 
-  void run() throws IOException {
-    var host = cluster.reachable().host();
-    skein(
-        host,
-        "service",
-        "create",
-        "--name",
-        SERVICE,
-        "--process",
-        "--replicas",
-        "3",
-        "--publish",
-        PORT + ":80",
-        "--",
-        "skein",
-        "whoami");
+  /// @param image what the service runs; null for processes of `skein whoami`
+  void run(@Nullable String image) throws IOException {
+    var node = cluster.reachable();
+    var host = node.host();
+    var port = image == null ? Optional.of(80) : webPort(node, image);
+    var create =
+        new ArrayList<>(List.of("service", "create", "--name", SERVICE, "--replicas", "3"));
+    port.ifPresent(target -> create.addAll(List.of("--publish", PORT + ":" + target)));
+    create.addAll(image == null ? List.of("--process", "--", "skein", "whoami") : List.of(image));
+    skein(host, create.toArray(String[]::new));
     skein(host, "service", "ps", SERVICE);
-    say("Every node answers on port " + PORT + ", whether a replica runs there or not:");
-    callThroughEachNode();
+    if (port.isPresent()) {
+      say("Every node answers on port " + PORT + ", whether a replica runs there or not:");
+      callThroughEachNode();
+    } else {
+      say("The image exposes none of the ports " + WEB_PORTS + ", so it is not called.");
+    }
     skein(host, "service", "scale", SERVICE + "=5");
     skein(host, "service", "ls");
-    callThroughEachNode();
+    if (port.isPresent()) {
+      callThroughEachNode();
+    }
+  }
+
+  /// Pulls the image, and finds the port on which it probably serves HTTP.
+  private Optional<Integer> webPort(DevNode node, String image) throws IOException {
+    skein(node.host(), "image", "pull", image);
+    try (var client = node.client()) {
+      var exposed =
+          Json.object(
+              client.object(Query.of("/images", image).path("/json").toString()),
+              "Config.ExposedPorts");
+      return WEB_PORTS.stream().filter(port -> exposed.has(port + "/tcp")).findFirst();
+    }
   }
 
   private void skein(String host, String... words) throws IOException {
@@ -86,6 +103,9 @@ final class DevDemo {
       var connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
       connection.setConnectTimeout(CALL_TIMEOUT_MS);
       connection.setReadTimeout(CALL_TIMEOUT_MS);
+      if (connection.getResponseCode() != HttpURLConnection.HTTP_OK) {
+        return "HTTP status " + connection.getResponseCode();
+      }
       try (var body = connection.getInputStream()) {
         var lines = new String(body.readAllBytes(), StandardCharsets.UTF_8).lines();
         return String.join(", ", lines.takeWhile(line -> !line.isBlank()).limit(4).toList());

@@ -44,6 +44,7 @@ final class Exchange implements Runnable {
   private final HttpMethod method;
   private final HttpVersion version;
   private final boolean isOwnClient;
+  private final String registryAuth;
   private final ByteString body;
   private final boolean keepAlive;
   private final Context.CancellableContext context = Context.ROOT.withCancellation();
@@ -59,6 +60,7 @@ final class Exchange implements Runnable {
     this.method = head.method();
     this.version = head.protocolVersion();
     this.isOwnClient = head.headers().get(USER_AGENT, "").startsWith("skein");
+    this.registryAuth = head.headers().get("X-Registry-Auth", "");
     this.keepAlive = HttpUtil.isKeepAlive(head);
     this.body = body;
   }
@@ -103,7 +105,8 @@ final class Exchange implements Runnable {
 
   private Response answer() {
     try {
-      return context.call(() -> server.router().route(method.name(), uri, isOwnClient, body));
+      return context.call(
+          () -> server.router().route(method.name(), uri, isOwnClient, registryAuth, body));
     } catch (Exception e) {
       var change = !method.equals(HttpMethod.GET) && !method.equals(HttpMethod.HEAD);
       return Failures.answer(e, change);

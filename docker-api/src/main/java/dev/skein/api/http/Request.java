@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 ///     Skein's
 /// @param parameters the route's path parameters by name, decoded
 /// @param query values by name; only the first of each counts
+/// @param registryAuth the header `X-Registry-Auth`, or ""; a secret
 public record Request(
     String method,
     String path,
@@ -36,6 +37,7 @@ public record Request(
     boolean isDockers,
     Map<String, String> parameters,
     Map<String, List<String>> query,
+    String registryAuth,
     ByteString body) {
   private static final int MAX_NESTING = 32;
   private static final Pattern PLACE = Pattern.compile("line [0-9]+ column [0-9]+");

@@ -28,7 +28,8 @@ public final class Router {
   /// @param isOwnClient whether the client identifies itself as Skein's
   /// @throws dev.skein.api.ApiException 404 without a matching route, 400 for a malformed URI or an
   ///     unsupported version
-  public Response route(String method, String uri, boolean isOwnClient, ByteString body)
+  public Response route(
+      String method, String uri, boolean isOwnClient, String registryAuth, ByteString body)
       throws Exception {
     var question = uri.indexOf('?');
     var fullPath = question < 0 ? uri : uri.substring(0, question);
@@ -50,7 +51,9 @@ public final class Router {
       if (parameters != null) {
         return route
             .handler()
-            .handle(new Request(method, path, version, isDockers, parameters, query(uri), body));
+            .handle(
+                new Request(
+                    method, path, version, isDockers, parameters, query(uri), registryAuth, body));
       }
     }
     throw notFound("page not found");

@@ -33,13 +33,14 @@ public final class RouteTable {
             new NetworkRoutes(client, node, clock).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),
             new TaskRoutes(client).routes(),
+            new ImageRoutes(node).routes(),
+            new RegistryRoutes(node).routes(),
             new ConfigRoutes(client, Kinds.CONFIG).routes(),
             new ConfigRoutes(client, Kinds.SECRET).routes(),
             new EventRoutes(client, node, clock).routes(),
             new StatsRoutes(client).routes(),
             new VolumeRoutes(node).routes(),
             new RearrangeRoutes(client).routes(),
-            new LaterRoutes().routes(),
             new SkeinRoutes(config, client, node, host, clock).routes())
         .flatMap(List::stream)
         .toList();

@@ -68,19 +68,24 @@ final class ServiceRoutes {
 
   private Response create(Request request) throws StatusException {
     var spec = spec(request);
+    var asked =
+        CreateServiceRequest.newBuilder()
+            .setSpec(spec)
+            .setRegistryAuth(RegistryRoutes.auth(request));
     var created =
         spec.getName().isEmpty()
-            ? createWithGeneratedName(spec)
-            : control.call().createService(CreateServiceRequest.newBuilder().setSpec(spec).build());
+            ? createWithGeneratedName(asked)
+            : control.call().createService(asked.build());
     var json = new JsonObject();
     json.addProperty("ID", created.getId());
     addWarnings(json, created.getWarningsList());
     return new Response.Json(201, json).at(created.getIndex());
   }
 
-  private CreateServiceResponse createWithGeneratedName(ServiceSpec spec) throws StatusException {
+  private CreateServiceResponse createWithGeneratedName(CreateServiceRequest.Builder named)
+      throws StatusException {
     for (var attempt = 1; ; attempt++) {
-      var named = CreateServiceRequest.newBuilder().setSpec(spec.toBuilder().setName(names.next()));
+      named.getSpecBuilder().setName(names.next());
       try {
         return control.call().createService(named.build());
       } catch (StatusException e) {
@@ -96,6 +101,7 @@ final class ServiceRoutes {
         UpdateServiceRequest.newBuilder()
             .setRef(request.parameter("id"))
             .setVersion(Queries.version(request, "service"))
+            .setRegistryAuth(RegistryRoutes.auth(request))
             .setKeepBeyondDocker(request.isDockers());
     var rollback = request.query("rollback");
     if (rollback == null) {

@@ -6,6 +6,7 @@ import static dev.skein.manager.control.Rejection.invalid;
 import static dev.skein.manager.control.Rejection.precondition;
 
 import dev.skein.manager.control.Admission.Admitted;
+import dev.skein.manager.image.ServiceImages;
 import dev.skein.manager.plan.Canary;
 import dev.skein.manager.plan.Endpoints;
 import dev.skein.manager.plan.Jobs;
@@ -19,6 +20,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.AutoscaleStatus;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -36,6 +38,9 @@ import java.util.stream.Stream;
 
 /// Validates changes to services. Specs are stored as the user wrote them.
 final class ServiceAdmission {
+  /// The logins of cloud registries take up to 4 KB.
+  private static final int AUTH_BYTES_MAX = 16 << 10;
+
   private final ServiceSpecRules rules;
 
   ServiceAdmission(ServiceSpecRules rules) {
@@ -68,7 +73,8 @@ final class ServiceAdmission {
     if (Mode.of(spec).isJob()) {
       Jobs.begin(created, now);
     }
-    return Admitted.of(id, ChangeSets.create(created.build())).with(warnings(spec));
+    return Admitted.of(id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
+        .with(warnings(spec));
   }
 
   Admitted update(ClusterState state, UpdateServiceRequest request, Instant now) throws Rejection {
@@ -108,10 +114,18 @@ final class ServiceAdmission {
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
         request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
+    changed = withAuth(changed, request.getRegistryAuth());
     if (!request.getRollback() && changed.getRevisionsCount() > service.getRevisionsCount()) {
       checkRoom(changed);
     }
     return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings(spec));
+  }
+
+  private static Service withAuth(Service service, RegistryAuth auth) throws Rejection {
+    if (auth.getSerializedSize() > AUTH_BYTES_MAX) {
+      throw invalid("the login for the registry is longer than %d bytes", AUTH_BYTES_MAX);
+    }
+    return ServiceImages.withAuth(service, auth);
   }
 
   /// Leaves room in the object for the planners, which add ports and update messages: the log must

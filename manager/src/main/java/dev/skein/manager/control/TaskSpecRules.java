@@ -4,6 +4,7 @@ import static dev.skein.manager.control.Rejection.invalid;
 
 import dev.skein.manager.plan.TaskContent;
 import dev.skein.model.Defaults;
+import dev.skein.model.ImageName;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ResourceRequirements;
@@ -18,15 +19,6 @@ import java.util.regex.Pattern;
 final class TaskSpecRules {
   /// Placeholder image for host processes.
   static final String PROCESS_IMAGE = "skein/process";
-
-  private static final Pattern IMAGE =
-      Pattern.compile(
-          // [host[:port]/]path[:tag][@digest]
-          "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
-              + "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*"
-              + "(?::\\w[\\w.-]{0,127})?"
-              + "(?:@[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,})?");
-  private static final int IMAGE_CHARACTERS = 512;
 
   /// Linux signals by name or number, as the worker's `Signal` parses them.
   private static final Pattern SIGNAL =
@@ -93,7 +85,7 @@ final class TaskSpecRules {
     if (image.isEmpty()) {
       throw invalid("ContainerSpec: image reference must be provided");
     }
-    if (image.length() > IMAGE_CHARACTERS || !IMAGE.matcher(image).matches()) {
+    if (!ImageName.isValid(image)) {
       throw invalid("ContainerSpec: \"%s\" is not a valid repository/tag", image);
     }
   }

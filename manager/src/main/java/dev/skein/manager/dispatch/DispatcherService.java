@@ -3,11 +3,15 @@ package dev.skein.manager.dispatch;
 import dev.skein.manager.LeaderDuty;
 import dev.skein.manager.auth.Caller;
 import dev.skein.manager.dispatch.log.LogBroker;
+import dev.skein.manager.image.ServiceImages;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.ImageNames;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.RegistryAuthRequest;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import io.grpc.Metadata;
@@ -168,6 +172,26 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
       return refuse(out, notLeading(), trailers());
     }
     return logs.publish(Caller.current().nodeId(), out);
+  }
+
+  @Override
+  public void getRegistryAuth(RegistryAuthRequest request, StreamObserver<RegistryAuth> out) {
+    var caller = Caller.current().nodeId();
+    answer(out, () -> ServiceImages.authFor(store.state(), caller, request.getTaskId()));
+  }
+
+  @Override
+  public void findNamedImages(ImageNames request, StreamObserver<ImageNames> out) {
+    answer(out, () -> ServiceImages.named(store.state(), request));
+  }
+
+  private <R> void answer(StreamObserver<R> out, Supplier<R> answer) {
+    if (loop == null) {
+      out.onError(notLeading().asRuntimeException(trailers()));
+    } else {
+      out.onNext(answer.get());
+      out.onCompleted();
+    }
   }
 
   private static <Q, R> StreamObserver<Q> refuse(

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.secret.MemoryDirectories;
 import dev.skein.worker.secret.TaskFiles;
+import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -183,6 +185,11 @@ public final class Agent implements AutoCloseable {
           events.add(new AgentEvent.StopAll());
         });
     return quiet;
+  }
+
+  /// The way to the manager that has this node's session, if one has.
+  public Optional<Channel> leader() {
+    return Optional.ofNullable(session).map(ManagerSession::channel);
   }
 
   /// Whether this node has a session with a manager now.

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,9 +28,12 @@ public final class PrivateRegistry implements AutoCloseable {
   private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
   private static final String INDEX = "application/vnd.oci.image.index.v1+json";
 
-  /// `skein:secret`, as htpasswd writes it.
+  /// The password of the user `skein` at a locked registry.
+  public static final String PASSWORD = "open-sesame-4711";
+
+  /// As htpasswd writes it.
   private static final String ACCOUNT =
-      "skein:$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a\n";
+      "skein:$2y$05$abcdefghijklmnopqrstuud2L8crwTyOxFi9P3yYYIG5bIITxThTG\n";
 
   private final Path directory;
   private final boolean locked;
@@ -91,9 +95,10 @@ public final class PrivateRegistry implements AutoCloseable {
     return request;
   }
 
-  /// `skein:secret` in base64.
+  /// `USER:PASSWORD` in base64.
   public static String login() {
-    return "c2tlaW46c2VjcmV0";
+    return Base64.getEncoder()
+        .encodeToString(("skein:" + PASSWORD).getBytes(StandardCharsets.UTF_8));
   }
 
   private static String digest(byte[] bytes) {

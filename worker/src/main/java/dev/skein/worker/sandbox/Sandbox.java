@@ -1,7 +1,9 @@
 package dev.skein.worker.sandbox;
 
 import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
+import dev.skein.worker.runtime.container.ImageService;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +44,14 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
       registry.serve(registryOf(node).directory(), inside);
     }
     var containerd = PrivateContainerd.create(directory.resolve(node), inside);
-    return Map.of(ContainerRuntimeConfig.SOCKET_VARIABLE, containerd.socket().toString());
+    // How full the machine's disk is must make no difference.
+    return Map.of(
+        ContainerRuntimeConfig.SOCKET_VARIABLE,
+        containerd.socket().toString(),
+        ImageService.PRESSURE_VARIABLE,
+        "100",
+        Registries.DIRECTORIES_VARIABLE,
+        directory.resolve("certs.d").toString());
   }
 
   /// A node's containerd.

@@ -1,9 +1,12 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
+import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.SetAside;
+import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -46,6 +49,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,7 +75,8 @@ public final class ContainerRuntime implements TaskRuntime {
   private final Containment containment;
   private final LogKeeper logs;
   private final InstantSource clock;
-  private final Path dockerConfig;
+  private final Registries registries;
+  private volatile Function<String, RegistryAuth> logins = _ -> RegistryAuths.NONE;
   private final AtomicBoolean closed = new AtomicBoolean();
   private final ContainerTask.Services services;
   private final Map<String, Image> fetched = new ConcurrentHashMap<>();
@@ -92,7 +97,7 @@ public final class ContainerRuntime implements TaskRuntime {
       SetAside.unlessDirectory(tasksDirectory);
     }
     daemonId = config.daemonId();
-    dockerConfig = config.dockerConfig();
+    registries = new Registries(config.dockerConfig(), System.getenv());
     bootId = ProcFs.bootId();
     this.clock = clock;
     socketNote = config.directory().resolve("socket");
@@ -155,19 +160,34 @@ public final class ContainerRuntime implements TaskRuntime {
     return new RuntimeDescription(NAME, features);
   }
 
-  private synchronized ImageStore images() throws IOException {
+  Registries registries() {
+    return registries;
+  }
+
+  /// Sets where the login for a task's image comes from, by the task's id.
+  void useLogins(Function<String, RegistryAuth> source) {
+    logins = source;
+  }
+
+  /// Whether this node has ever used containerd for an image.
+  boolean hasImages() {
+    return Files.exists(socketNote);
+  }
+
+  synchronized ImageStore images() throws IOException {
     if (images == null) {
       SetAside.unlessDirectory(tasksDirectory);
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
       CheckedFile.write(socketNote, socket, true);
-      images = new ImageStore(engine.containerd(), dockerConfig, clock);
+      images = new ImageStore(engine.containerd(), registries, clock);
     }
     return images;
   }
 
   @Override
   public void fetch(String taskId, String image, Consumer<String> progress) throws IOException {
-    fetched.put(taskId, images().get(image, progress));
+    fetched.put(
+        taskId, images().get(image, new ImageStore.Waiter(() -> logins.apply(taskId), progress)));
   }
 
   @Override

@@ -6,6 +6,7 @@ import com.google.gson.JsonParser;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.ReadContentRequest;
 import dev.skein.containerd.ReadContentResponse;
@@ -131,15 +132,19 @@ record ContentStore(Containerd containerd) {
       written.accept(offset);
       if (offset < file.getSize()) {
         try (var body = source.from(offset)) {
+          var chunk = new byte[(int) Math.min(CHUNK_BYTES, file.getSize())];
           while (offset < file.getSize()) {
-            var chunk = body.readNBytes((int) Math.min(CHUNK_BYTES, file.getSize() - offset));
-            if (chunk.length == 0) {
+            var length =
+                body.readNBytes(chunk, 0, (int) Math.min(chunk.length, file.getSize() - offset));
+            if (length == 0) {
               throw new IOException(file.getDigest() + " ended after " + offset + " bytes");
             }
             request.setAction(WriteAction.WRITE).setOffset(offset);
-            exchange(call, request.setData(ByteString.copyFrom(chunk)).build());
-            offset += chunk.length;
-            written.accept(chunk.length);
+            // The chunk is free again once containerd has answered.
+            exchange(
+                call, request.setData(UnsafeByteOperations.unsafeWrap(chunk, 0, length)).build());
+            offset += length;
+            written.accept(length);
           }
         }
       }

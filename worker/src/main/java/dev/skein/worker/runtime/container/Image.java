@@ -7,10 +7,15 @@ import java.util.stream.StreamSupport;
 
 /// An image that is unpacked on this node.
 ///
-/// @param name its full name
+/// @param name its full name, with its digest
 /// @param snapshot the name of its files' snapshot
 /// @param config what the image says of its containers; empty when it says nothing
 record Image(String name, String snapshot, JsonObject config) {
+
+  /// The digest of its index or manifest.
+  String id() {
+    return name.substring(name.indexOf('@') + 1);
+  }
 
   /// A text of the configuration, or "".
   String text(String field) {

@@ -1,7 +1,5 @@
 package dev.skein.worker.runtime.container;
 
-import com.google.gson.JsonObject;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Empty;
 import dev.skein.containerd.ApplyRequest;
 import dev.skein.containerd.ApplyResponse;
@@ -10,11 +8,13 @@ import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.PrepareSnapshotRequest;
 import dev.skein.containerd.SnapshotRequest;
+import dev.skein.model.ImageName;
+import dev.skein.worker.registry.Registry;
+import dev.skein.worker.registry.RegistryException;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +26,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,11 +39,10 @@ final class ImagePull {
   /// As many layers at once as Docker loads.
   private static final int DOWNLOADS_MAX = 3;
 
+  /// Attempts in a row that bring no new byte.
   private static final int ATTEMPTS = 5;
-  private static final Duration LOCKED_RETRY = Duration.ofSeconds(1);
 
-  /// Every message of progress is stored by the managers.
-  private static final Duration PROGRESS_PERIOD = Duration.ofSeconds(2);
+  private static final Duration RETRY = Duration.ofSeconds(1);
 
   private static final String REFERENCE = "containerd.io/gc.ref.content.0";
   private static final String SNAPSHOT = "containerd.io/gc.ref.snapshot." + Containerd.SNAPSHOTTER;
@@ -55,8 +55,6 @@ final class ImagePull {
   private final InstantSource clock;
   private final Consumer<String> progress;
   private final Semaphore downloads = new Semaphore(DOWNLOADS_MAX, true);
-  private final AtomicLong bytesDone = new AtomicLong();
-  private volatile Instant told = Instant.MIN;
 
   /// @param containerd under a lease of the pull's own
   /// @param id tells this pull from all others
@@ -76,52 +74,42 @@ final class ImagePull {
     this.progress = progress;
   }
 
-  /// A document as it came, whose digest is known to be right.
-  private record Document(ByteString bytes, JsonObject json, Descriptor descriptor) {}
-
   /// Pulls and unpacks the image, and returns what its name stands for.
   Descriptor run() throws IOException {
+
+    var remote = new RemoteImage(name, registry);
+    var top = remote.top();
     progress.accept("pulling " + name);
-    var top = manifest(name.reference(), name.digest());
-    var manifest = top;
-    if (Manifests.isIndex(top.json)) {
-      var chosen = Manifests.choose(top.json, name).getDigest();
-      manifest = manifest(chosen, chosen);
+    var manifest = remote.manifest(top);
+    var config = remote.config(manifest);
+    var chain = Manifests.chain(config.json(), name);
+    unpack(Manifests.layers(manifest.json(), name), Manifests.unpacked(config.json(), name), chain);
+    store(config, SNAPSHOT, chain.getLast());
+    store(manifest, REFERENCE, config.descriptor().getDigest());
+    if (Manifests.isIndex(top.json())) {
+      store(top, REFERENCE, manifest.descriptor().getDigest());
     }
-    var wanted = Manifests.config(manifest.json, name);
-    Document config;
-    try (var answer = registry.blob(wanted.getDigest(), 0)) {
-      config = document(answer, wanted.getMediaType(), wanted.getDigest());
-    }
-    var chain = Manifests.chain(config.json, name);
-    unpack(Manifests.layers(manifest.json, name), Manifests.unpacked(config.json, name), chain);
-    content.write(config.bytes.toByteArray(), Map.of(SNAPSHOT, chain.getLast()));
-    content.write(manifest.bytes.toByteArray(), Map.of(REFERENCE, wanted.getDigest()));
-    if (Manifests.isIndex(top.json)) {
-      content.write(top.bytes.toByteArray(), Map.of(REFERENCE, manifest.descriptor.getDigest()));
-    }
-    return top.descriptor;
+    return top.descriptor();
   }
 
-  /// @param digest that it must have, or "" for any
-  private Document manifest(String reference, String digest) throws IOException {
-    try (var answer = registry.manifest(reference)) {
-      return document(answer, answer.header("Content-Type").split(";", 2)[0], digest);
-    }
-  }
-
-  private Document document(Registry.Answer answer, String type, String expected)
+  private void store(RemoteImage.Document document, String label, String referent)
       throws IOException {
-    var bytes = answer.document();
-    var digest = ContentStore.digest(bytes);
-    if (!expected.isEmpty() && !expected.equals(digest)) {
-      throw new IOException(
-          "%s sent %s with the wrong content: its digest is %s".formatted(name, expected, digest));
+    while (true) {
+      try {
+        content.write(document.bytes().toByteArray(), Map.of(label, referent));
+        return;
+      } catch (ContainerdException e) {
+        awaitOtherPull(e);
+      }
     }
-    var descriptor =
-        Descriptor.newBuilder().setMediaType(type).setDigest(digest).setSize(bytes.length).build();
-    return new Document(
-        ByteString.copyFrom(bytes), ContentStore.parse(bytes, name.toString()), descriptor);
+  }
+
+  /// Waits a moment if another image's pull writes the same content now; else throws the failure.
+  private static void awaitOtherPull(ContainerdException failure) throws ContainerdException {
+    if (!failure.isLocked() || Thread.currentThread().isInterrupted()) {
+      throw failure;
+    }
+    LockSupport.parkNanos(RETRY.toNanos());
   }
 
   private void unpack(List<Descriptor> packed, List<String> unpacked, List<String> chain)
@@ -135,14 +123,15 @@ final class ImagePull {
     while (first > 0 && !exists(chain.get(first - 1))) {
       first--;
     }
-    var bytes = packed.stream().skip(first).mapToLong(Descriptor::getSize).sum();
+    var meter = new PullMeter(packed, first, clock, progress);
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       var loading = new ArrayList<Future<?>>();
-      for (var layer : packed.subList(first, packed.size())) {
+      for (var i = first; i < packed.size(); i++) {
+        var layer = i;
         loading.add(
             threads.submit(
                 () -> {
-                  download(layer, bytes);
+                  download(packed.get(layer), count -> meter.loaded(layer, count));
                   return layer;
                 }));
       }
@@ -150,6 +139,7 @@ final class ImagePull {
         for (var i = first; i < packed.size(); i++) {
           await(loading.get(i - first));
           apply(packed.get(i), unpacked.get(i), chain, i);
+          meter.unpacked();
         }
       } finally {
         threads.shutdownNow();
@@ -185,37 +175,35 @@ final class ImagePull {
   }
 
   /// Loads a layer; a download that breaks off goes on where it was.
-  private void download(Descriptor layer, long bytesOfAll)
+  private void download(Descriptor layer, LongConsumer loaded)
       throws IOException, InterruptedException {
     downloads.acquire();
     try {
-      for (var attempt = 1; ; attempt++) {
-        var before = bytesDone.get();
-        var own = new AtomicLong();
+      var furthest = 0L;
+      var failures = 0;
+      while (true) {
+        var here = new AtomicLong();
         try {
           content.write(
               layer,
               Map.of(),
               offset -> from(layer, offset),
-              count -> {
-                own.addAndGet(count);
-                tell(bytesDone.addAndGet(count), bytesOfAll);
-              });
+              count -> loaded.accept(here.addAndGet(count)));
+          loaded.accept(layer.getSize());
           return;
+        } catch (ContainerdException e) {
+          awaitOtherPull(e);
         } catch (IOException e) {
-          var interrupted = Thread.currentThread().isInterrupted();
-          if (e instanceof ContainerdException busy && busy.isLocked() && !interrupted) {
-            // Another image's pull loads this layer now.
-            bytesDone.addAndGet(-own.get());
-            attempt--;
-            LockSupport.parkNanos(LOCKED_RETRY.toNanos());
-            continue;
-          }
-          if (attempt == ATTEMPTS || interrupted) {
+          failures = here.get() > furthest ? 0 : failures + 1;
+          furthest = Math.max(furthest, here.get());
+          var hopeless =
+              e instanceof RegistryException refusal
+                  && (refusal.isDenied() || refusal.isNotFound());
+          if (hopeless || failures == ATTEMPTS || Thread.currentThread().isInterrupted()) {
             throw e;
           }
-          bytesDone.addAndGet(-own.get());
-          LOG.info("{}: {} after {} bytes; going on", name, e.getMessage(), before);
+          LOG.info("{}: {}; going on at byte {}", name, e.getMessage(), here);
+          LockSupport.parkNanos(RETRY.multipliedBy(failures).toNanos());
         }
       }
     } finally {
@@ -227,14 +215,6 @@ final class ImagePull {
     var answer = registry.blob(layer.getDigest(), offset);
     answer.body().skipNBytes(offset - answer.offset());
     return answer.body();
-  }
-
-  private void tell(long done, long all) {
-    var now = clock.instant();
-    if (now.isAfter(told.plus(PROGRESS_PERIOD))) {
-      told = now;
-      progress.accept("pulling %s: %d %% of %d MB".formatted(name, done * 100 / all, all >> 20));
-    }
   }
 
   private void apply(Descriptor packed, String unpacked, List<String> chain, int index)

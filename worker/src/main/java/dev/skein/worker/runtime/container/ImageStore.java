@@ -1,19 +1,13 @@
 package dev.skein.worker.runtime.container;
 
-import com.google.gson.JsonObject;
 import com.google.protobuf.Empty;
-import com.google.protobuf.Message;
 import dev.skein.containerd.CreateLeaseRequest;
 import dev.skein.containerd.DeleteRequest;
-import dev.skein.containerd.Descriptor;
-import dev.skein.containerd.GetImageResponse;
-import dev.skein.containerd.IdRequest;
-import dev.skein.containerd.ImageRequest;
-import dev.skein.containerd.SnapshotRequest;
-import io.grpc.Status;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.worker.registry.Registries;
+import dev.skein.worker.registry.Registry;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -25,6 +19,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,52 +30,80 @@ final class ImageStore {
 
   private static final Logger LOG = LoggerFactory.getLogger(ImageStore.class);
 
-  private static final String AS_IT_IS = "{} is taken as it is on this node: {}";
-
   /// A pull that a killed daemon left behind: containerd removes what it had stored.
   private static final Duration LEASE = Duration.ofHours(24);
 
   private final Containerd containerd;
-  private final Path dockerConfig;
+  private final ImageRecords records;
+  private final Registries registries;
   private final InstantSource clock;
   private final Map<String, Pull> pulls = new ConcurrentHashMap<>();
   private final AtomicLong leases = new AtomicLong();
 
-  /// @param dockerConfig the file in which `docker login` keeps this node's logins
-  ImageStore(Containerd containerd, Path dockerConfig, InstantSource clock) {
+  ImageStore(Containerd containerd, Registries registries, InstantSource clock) {
     this.containerd = containerd;
-    this.dockerConfig = dockerConfig;
+    this.records = new ImageRecords(containerd);
+    this.registries = registries;
     this.clock = clock;
   }
 
-  /// A pull and what those hear who wait for it. It has a thread of its own, so that each of them
-  /// can leave.
-  private record Pull(FutureTask<Image> image, List<Consumer<String>> listeners) {}
+  ImageRecords records() {
+    return records;
+  }
 
-  /// The image, unpacked. A tag is looked up at the registry each time; when that does not answer,
-  /// or the pull fails, the image that is here is taken. Whoever is interrupted waits no longer;
-  /// the last one ends the pull.
+  /// Somebody who waits for an image.
   ///
-  /// @param progress told now and then how far a pull is, on any thread
-  /// @throws IOException with the reason for the user
-  Image get(String text, Consumer<String> progress) throws IOException {
+  /// @param login asked only when the registry wants one; may block
+  /// @param progress told now and then how far the pull is, on any thread
+  record Waiter(Supplier<RegistryAuth> login, Consumer<String> progress) {}
+
+  /// A pull has a thread of its own, so that each waiter can leave.
+  private record Pull(FutureTask<Image> image, List<Waiter> waiters) {}
+
+  /// The image with this name or id, if it is here. Asks no registry.
+  @Nullable Image local(String ref) throws IOException {
+    var found = records.find(ref).orElse(null);
+    return found == null ? null : records.unpacked(found.names().getFirst(), found.id());
+  }
+
+  /// As [#current], but if that fails, the image that is here under the name is taken.
+  Image get(String text, Waiter waiter) throws IOException {
     var name = ImageName.parse(text);
+    try {
+      return current(name, waiter);
+    } catch (IOException e) {
+      var older = Thread.currentThread().isInterrupted() ? null : here(name);
+      if (older == null) {
+        throw e;
+      }
+      LOG.warn("{} is taken as it is on this node: {}", name, e.getMessage());
+      return older;
+    }
+  }
+
+  /// The image, unpacked. A tag is looked up at the registry each time; a digest that is here costs
+  /// no call to it. Whoever is interrupted waits no longer; the last one ends the pull.
+  ///
+  /// @throws IOException with the reason for the user
+  Image current(ImageName name, Waiter waiter) throws IOException {
     var pull =
         pulls.compute(
             name.toString(),
             (_, running) -> {
-              var joined = running == null ? begin(name) : running;
-              joined.listeners.add(progress);
+              var joined = running == null ? newPull(name) : running;
+              joined.waiters.add(waiter);
               return joined;
             });
     try {
+      // Of all waiters, the first to get here begins it.
+      Thread.ofVirtual().name("pull-" + name).start(pull.image);
       return await(pull.image, name);
     } finally {
       pulls.computeIfPresent(
           name.toString(),
           (_, left) -> {
-            left.listeners.remove(progress);
-            if (!left.listeners.isEmpty()) {
+            left.waiters.remove(waiter);
+            if (!left.waiters.isEmpty()) {
               return left;
             }
             left.image.cancel(true);
@@ -89,13 +112,9 @@ final class ImageStore {
     }
   }
 
-  private Pull begin(ImageName name) {
-    var listeners = new CopyOnWriteArrayList<Consumer<String>>();
-    var image =
-        new FutureTask<>(
-            () -> find(name, progress -> listeners.forEach(each -> each.accept(progress))));
-    Thread.ofVirtual().name("pull-" + name).start(image);
-    return new Pull(image, listeners);
+  private Pull newPull(ImageName name) {
+    var waiters = new CopyOnWriteArrayList<Waiter>();
+    return new Pull(new FutureTask<>(() -> find(name, waiters)), waiters);
   }
 
   private static Image await(Future<Image> image, ImageName name) throws IOException {
@@ -103,32 +122,32 @@ final class ImageStore {
       return image.get();
     } catch (ExecutionException e) {
       var cause = e.getCause();
-      throw new IOException(cause == null ? e.getMessage() : cause.getMessage(), e);
+      throw cause instanceof IOException known
+          ? known
+          : new IOException(cause == null ? e.getMessage() : cause.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted while waiting for " + name, e);
     }
   }
 
-  private Image find(ImageName name, Consumer<String> progress) throws IOException {
-    var registry = new Registry(name, login(name), Proxies.OWN);
-    var here = stored(name);
-    if (here != null && isCurrent(name, here, registry)) {
-      var image = unpacked(name, here);
-      if (image != null) {
-        return image;
-      }
+  private @Nullable Image here(ImageName name) throws IOException {
+    var target = records.stored(name);
+    return target == null ? null : records.unpacked(name, target.getDigest());
+  }
+
+  private Image find(ImageName name, List<Waiter> waiters) throws IOException {
+    var here = here(name);
+    if (here != null && !name.digest().isEmpty()) {
+      return here;
     }
-    try {
-      return pull(name, registry, progress);
-    } catch (IOException e) {
-      var older = here == null ? null : unpacked(name, here);
-      if (older == null) {
-        throw e;
-      }
-      LOG.warn(AS_IT_IS, name, e.getMessage());
-      return older;
+    var registry =
+        registries.open(name, () -> waiters.stream().map(each -> each.login.get()).toList());
+    if (here != null && registry.currentDigest().equals(here.id())) {
+      return here;
     }
+    return pull(
+        name, registry, progress -> waiters.forEach(each -> each.progress.accept(progress)));
   }
 
   private Image pull(ImageName name, Registry registry, Consumer<String> progress)
@@ -146,11 +165,11 @@ final class ImageStore {
     try {
       var pull = new ImagePull(containerd.under(lease), lease, name, registry, clock, progress);
       var target = pull.run();
-      var image = unpacked(name, target);
+      var image = records.unpacked(name, target.getDigest());
       if (image == null) {
         throw new IOException(name + " vanished from containerd while it was pulled");
       }
-      store(name, target);
+      records.store(name, target);
       LOG.info("pulled {} ({})", name, target.getDigest());
       return image;
     } finally {
@@ -174,91 +193,5 @@ final class ImageStore {
         Thread.currentThread().interrupt();
       }
     }
-  }
-
-  /// What the image's name stands for on this node, or null.
-  private @Nullable Descriptor stored(ImageName name) throws ContainerdException {
-    try {
-      return containerd
-          .call(
-              "images.v1.Images/Get",
-              IdRequest.newBuilder().setId(name.toString()).build(),
-              GetImageResponse.getDefaultInstance(),
-              Containerd.SOON)
-          .getImage()
-          .getTarget();
-    } catch (ContainerdException e) {
-      if (e.isNotFound()) {
-        return null;
-      }
-      throw e;
-    }
-  }
-
-  private void store(ImageName name, Descriptor target) throws ContainerdException {
-    var image = dev.skein.containerd.Image.newBuilder().setName(name.toString()).setTarget(target);
-    Message request = ImageRequest.newBuilder().setImage(image).build();
-    try {
-      containerd.run("images.v1.Images/Create", request);
-    } catch (ContainerdException e) {
-      if (!e.is(Status.Code.ALREADY_EXISTS)) {
-        throw e;
-      }
-      containerd.run("images.v1.Images/Update", request);
-    }
-  }
-
-  private static boolean isCurrent(ImageName name, Descriptor here, Registry registry) {
-    if (!name.digest().isEmpty()) {
-      return true;
-    }
-    try {
-      return registry.currentDigest().equals(here.getDigest());
-    } catch (IOException e) {
-      LOG.warn(AS_IT_IS, name, e.getMessage());
-      return true;
-    }
-  }
-
-  /// The image as its files in containerd tell; null when something of it is missing.
-  private @Nullable Image unpacked(ImageName name, Descriptor target) throws IOException {
-    try {
-      var content = new ContentStore(containerd);
-      var manifest = content.read(target.getDigest());
-      if (Manifests.isIndex(manifest)) {
-        manifest = content.read(Manifests.choose(manifest, name).getDigest());
-      }
-      var config = content.read(Manifests.config(manifest, name).getDigest());
-      var snapshot = Manifests.chain(config, name).getLast();
-      containerd.call(
-          "snapshots.v1.Snapshots/Stat",
-          SnapshotRequest.newBuilder()
-              .setSnapshotter(Containerd.SNAPSHOTTER)
-              .setKey(snapshot)
-              .build(),
-          Empty.getDefaultInstance(),
-          Containerd.SOON);
-      var own = config.get("config");
-      return new Image(
-          name.toString(),
-          snapshot,
-          own != null && own.isJsonObject() ? own.getAsJsonObject() : new JsonObject());
-    } catch (ContainerdException e) {
-      if (e.isNotFound()) {
-        return null;
-      }
-      throw e;
-    }
-  }
-
-  /// The node's own login for the image's registry, or null.
-  private @Nullable String login(ImageName name) throws IOException {
-    if (!Files.exists(dockerConfig)) {
-      return null;
-    }
-    var config = ContentStore.parse(Files.readAllBytes(dockerConfig), dockerConfig.toString());
-    var logins = config.getAsJsonObject("auths");
-    var login = logins == null ? null : logins.getAsJsonObject(name.login());
-    return login == null || !login.has("auth") ? null : login.get("auth").getAsString();
   }
 }

@@ -3,6 +3,8 @@ package dev.skein.worker.runtime.container;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.containerd.Descriptor;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Platform;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -76,6 +78,34 @@ final class Manifests {
         });
   }
 
+  /// The platforms of an index or of a configuration; none if a part of it runs anywhere.
+  static List<Platform> platforms(JsonObject document, ImageName image) throws IOException {
+    return read(
+        image,
+        () -> {
+          var described =
+              isIndex(document)
+                  ? document.getAsJsonArray("manifests").asList().stream()
+                      .map(each -> each.getAsJsonObject().getAsJsonObject("platform"))
+                      .toList()
+                  : List.of(document);
+          if (described.stream().anyMatch(each -> each == null || !each.has("os"))) {
+            return List.of();
+          }
+          return described.stream()
+              .map(
+                  each ->
+                      Platform.newBuilder()
+                          .setOs(each.get("os").getAsString())
+                          .setArchitecture(each.get("architecture").getAsString())
+                          .build())
+              // Attestations are listed as images for an unknown system.
+              .filter(platform -> !platform.getOs().equals("unknown"))
+              .distinct()
+              .toList();
+        });
+  }
+
   static Descriptor config(JsonObject manifest, ImageName image) throws IOException {
     if (!manifest.has("config")) {
       throw new IOException(
@@ -128,6 +158,10 @@ final class Manifests {
 
   private static Descriptor descriptor(JsonElement element) {
     var json = element.getAsJsonObject();
+    // It becomes part of an address.
+    if (!json.get("digest").getAsString().matches("[a-z0-9:]+")) {
+      throw new IllegalStateException("a digest is malformed");
+    }
     return Descriptor.newBuilder()
         .setMediaType(json.get("mediaType").getAsString())
         .setDigest(json.get("digest").getAsString())

@@ -4,11 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.RegistryAuths;
+import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -64,7 +68,9 @@ class ImagePullTest {
     // The registry notes it when it has sent everything.
     ContainerLab.await(() -> lab.registry.log().contains(download));
     assertThat(lab.registry.log()).containsOnlyOnce(download);
-    assertThat(heard).contains("pulling " + image);
+    assertThat(heard)
+        .contains("pulling " + image)
+        .anyMatch(line -> line.matches("[01] of 2 layers, \\d+ %"));
   }
 
   @Test
@@ -181,7 +187,7 @@ class ImagePullTest {
     try (var locked = new PrivateRegistry(lab.directory.resolve("locked"), true)) {
       var image = locked.push("private", "1", Map.of("Cmd", List.of("echo", "in")), layers());
       assertThatThrownBy(() -> lab.run(ContainerLab.task("stranger", image)))
-          .hasMessageContaining("docker login");
+          .hasMessageContaining("skein login");
 
       Files.writeString(
           lab.config().dockerConfig(),
@@ -201,8 +207,48 @@ class ImagePullTest {
       lab.registry.push(
           "busybox", "2", Map.of("Cmd", List.of("echo", "whole")), List.of(lab.layer, layer));
 
+      Files.writeString(
+          lab.config().dockerConfig(),
+          "{\"auths\": {\"%s\": {\"identitytoken\": \"lasting\"}}}".formatted(registry.host()));
       assertThat(says("broken", registry.host() + "/busybox:2")).containsExactly("whole");
-      assertThat(registry.tokens).hasPositiveValue();
+      assertThat(registry.tokens).hasValueGreaterThan(1);
+      assertThat(registry.asked).endsWith("grant_type=refresh_token&refresh_token=lasting");
+      // Only the rest was loaded again.
+      ContainerLab.await(
+          () -> lab.registry.log().contains("\" 206 " + (Files.size(layer) - (1 << 20))));
     }
+  }
+
+  @Test
+  void aFullDiskCostsOnlyOldImagesThatNothingNeeds() throws Exception {
+    var images = new ArrayList<String>();
+    for (var name : List.of("used", "named", "idle")) {
+      images.add(lab.registry.push(name, "1", Map.of("Labels", Map.of("name", name)), layers()));
+      lab.runtime().fetch(name, images.getLast(), _ -> {});
+    }
+    lab.run(ContainerLab.task("used", images.getFirst(), "sleep", "1000"));
+    var store = lab.runtime().images();
+    var demand =
+        new ImageDemand() {
+          @Override
+          public RegistryAuth login(String taskId) {
+            return RegistryAuths.NONE;
+          }
+
+          @Override
+          public List<String> named(List<String> asked) {
+            return asked.stream().filter(images.get(1)::equals).toList();
+          }
+        };
+    var later = Instant.now().plus(Duration.ofHours(1));
+
+    new ImageInventory(store.records(), demand).relieve(0, Instant.EPOCH);
+    new ImageInventory(store.records(), demand).relieve(105, later);
+    assertThat(store.local(images.get(2))).isNotNull();
+
+    new ImageInventory(store.records(), demand).relieve(0, later);
+    assertThat(store.local(images.get(0))).isNotNull();
+    assertThat(store.local(images.get(1))).isNotNull();
+    assertThat(store.local(images.get(2))).isNull();
   }
 }

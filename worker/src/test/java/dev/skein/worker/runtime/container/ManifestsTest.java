@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.skein.model.ImageName;
 import java.io.IOException;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,7 +17,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /// of each layer, and sends further ones to where the files are.
 final class TokenRegistry implements AutoCloseable {
 
-  private static final int PORTION_BYTES = 100_000;
+  private static final int PORTION_BYTES = 1_500_000;
 
   private final PrivateRegistry registry;
   private final HttpServer server;
@@ -24,6 +25,12 @@ final class TokenRegistry implements AutoCloseable {
 
   /// How often somebody has asked for a token.
   final AtomicInteger tokens = new AtomicInteger();
+
+  /// The parameters of the last request for a token.
+  volatile String asked = "";
+
+  /// Expires when a download breaks off.
+  private volatile String valid = "token";
 
   TokenRegistry(PrivateRegistry registry) throws IOException {
     this.registry = registry;
@@ -39,9 +46,13 @@ final class TokenRegistry implements AutoCloseable {
 
   private void token(HttpExchange exchange) throws IOException {
     tokens.incrementAndGet();
-    var right =
-        exchange.getRequestURI().getQuery().equals("service=test&scope=repository:busybox:pull");
-    var body = "{\"token\": \"secret\"}".getBytes(StandardCharsets.UTF_8);
+    var form =
+        URLDecoder.decode(
+            new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8),
+            StandardCharsets.UTF_8);
+    asked = form.isEmpty() ? exchange.getRequestURI().getQuery() : form;
+    var right = asked.startsWith("service=test&scope=repository:busybox:pull");
+    var body = ("{\"token\": \"" + valid + "\"}").getBytes(StandardCharsets.UTF_8);
     exchange.sendResponseHeaders(right ? 200 : 400, body.length);
     exchange.getResponseBody().write(body);
     exchange.close();
@@ -50,7 +61,7 @@ final class TokenRegistry implements AutoCloseable {
   private void answer(HttpExchange exchange) throws IOException {
     var path = exchange.getRequestURI().toString();
     var there = "http://" + registry.host() + path;
-    if (!"Bearer secret".equals(exchange.getRequestHeaders().getFirst("Authorization"))) {
+    if (!("Bearer " + valid).equals(exchange.getRequestHeaders().getFirst("Authorization"))) {
       exchange
           .getResponseHeaders()
           .add(
@@ -59,6 +70,7 @@ final class TokenRegistry implements AutoCloseable {
                   .formatted(host()));
       exchange.sendResponseHeaders(401, -1);
     } else if (path.contains("/blobs/") && begun.add(path)) {
+      valid = "token" + begun.size();
       var connection = URI.create(there).toURL().openConnection();
       exchange.sendResponseHeaders(200, connection.getContentLengthLong());
       try (var file = connection.getInputStream()) {

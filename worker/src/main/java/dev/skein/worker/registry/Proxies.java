@@ -1,4 +1,4 @@
-package dev.skein.worker.runtime.container;
+package dev.skein.worker.registry;
 
 import java.io.IOException;
 import java.math.BigInteger;
@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param environment the variables
 record Proxies(Map<String, String> environment) {
-
-  /// Those of this daemon.
-  static final Proxies OWN = new Proxies(System.getenv());
 
   /// The proxy on the way to an address, or null for none.
   @Nullable Proxy to(URL address) throws IOException {

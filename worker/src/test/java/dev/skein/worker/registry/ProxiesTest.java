@@ -1,13 +1,16 @@
-package dev.skein.worker.runtime.container;
+package dev.skein.worker.registry;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.ImageName;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -25,7 +28,9 @@ class ProxiesTest {
       var heard = new CompletableFuture<String>();
       Thread.ofPlatform().daemon().start(() -> tunnel(proxy, heard));
       var proxies = new Proxies(Map.of("HTTPS_PROXY", "http://127.0.0.1:" + proxy.getLocalPort()));
-      var registry = new Registry(ImageName.parse("registry.test/image"), null, proxies);
+      var registry =
+          new Registries(Path.of("/nonexistent"), proxies.environment())
+              .open(ImageName.parse("registry.test/image"), List::of);
 
       assertThatThrownBy(registry::currentDigest).isInstanceOf(IOException.class);
       assertThat(heard.get(60, TimeUnit.SECONDS)).startsWith("CONNECT registry.test:443 HTTP/1.1");

@@ -1,5 +1,6 @@
-package dev.skein.worker.runtime.container;
+package dev.skein.model;
 
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /// The full name of an image.
@@ -8,19 +9,40 @@ import java.util.regex.Pattern;
 /// @param repository such as `library/nginx`
 /// @param tag such as `latest`, or "" beside a digest
 /// @param digest such as `sha256:…`, or "" when the registry says which one the tag is now
-record ImageName(String host, String repository, String tag, String digest) {
+public record ImageName(String host, String repository, String tag, String digest) {
 
   private static final String HUB = "docker.io";
   private static final Pattern PARTS = Pattern.compile("([^@]+?)(?::([\\w.-]+))?(?:@(.+))?");
   private static final Pattern LOOPBACK =
       Pattern.compile("(?:localhost|127\\.[0-9.]+|\\[::1])(?::[0-9]+)?");
 
+  private static final Pattern GRAMMAR =
+      Pattern.compile(
+          // [host[:port]/]path[:tag][@digest]
+          "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
+              + "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*"
+              + "(?::\\w[\\w.-]{0,127})?"
+              + "(?:@[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,})?");
+  private static final int CHARACTERS_MAX = 512;
+
+  /// Whether the text is an image's name by Docker's grammar.
+  public static boolean isValid(String text) {
+    return text.length() <= CHARACTERS_MAX && GRAMMAR.matcher(text).matches();
+  }
+
+  /// The registry's host in an address as `docker login` takes and stores it: with or without
+  /// scheme and path, and empty for Docker Hub.
+  public static String hostOf(String address) {
+    var host = address.replaceFirst("^https?://", "").split("/", 2)[0];
+    return Set.of("", "index." + HUB, "registry-1." + HUB).contains(host) ? HUB : host;
+  }
+
   /// Fills in what Docker's users leave out: `nginx` is `docker.io/library/nginx:latest`.
   ///
-  /// @param text as the managers have checked it; throws [IllegalArgumentException] otherwise
-  static ImageName parse(String text) {
+  /// @throws IllegalArgumentException unless it [#isValid]
+  public static ImageName parse(String text) {
     var parts = PARTS.matcher(text);
-    if (!parts.matches()) {
+    if (!isValid(text) || !parts.matches()) {
       throw new IllegalArgumentException("\"" + text + "\" is no image's name");
     }
     var path = parts.group(1);
@@ -38,21 +60,31 @@ record ImageName(String host, String repository, String tag, String digest) {
   }
 
   /// What to ask the registry for.
-  String reference() {
+  public String reference() {
     return digest.isEmpty() ? tag : digest;
   }
 
   /// Where the registry answers: over HTTP on this machine, over HTTPS elsewhere.
-  String endpoint() {
+  public String endpoint() {
     if (host.equals(HUB)) {
       return "https://registry-1.docker.io";
     }
     return (LOOPBACK.matcher(host).matches() ? "http://" : "https://") + host;
   }
 
-  /// The name under which Docker's configuration has the login for the registry.
-  String login() {
-    return host.equals(HUB) ? "https://index.docker.io/v1/" : host;
+  /// This name with another digest, or with none for "".
+  public ImageName withDigest(String other) {
+    return new ImageName(host, repository, tag, other);
+  }
+
+  /// This name without a tag that its digest overrules. Nodes store images under such names.
+  public ImageName canonical() {
+    return digest.isEmpty() ? this : new ImageName(host, repository, "", digest);
+  }
+
+  /// The name as users write it: `nginx:1.28`.
+  public String familiar() {
+    return toString().replaceFirst("^docker\\.io/(?:library/(?!.*/))?", "");
   }
 
   @Override

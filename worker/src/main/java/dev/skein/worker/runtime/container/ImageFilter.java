@@ -1,0 +1,111 @@
+package dev.skein.worker.runtime.container;
+
+import dev.skein.proto.v1.Filter;
+import dev.skein.proto.v1.ImageInfo;
+import java.nio.file.FileSystems;
+import java.nio.file.Path;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/// Docker's filters for listing and pruning images.
+final class ImageFilter {
+  private ImageFilter() {}
+
+  /// Whether an image passes all filters.
+  ///
+  /// @param all the images that `before` and `since` may name
+  /// @throws IllegalArgumentException if a filter is unknown or malformed
+  static Predicate<ImageInfo> of(List<Filter> filters, List<ImageInfo> all, Instant now) {
+    Predicate<ImageInfo> passes = _ -> true;
+    for (var filter : filters) {
+      var each =
+          filter.getValuesList().stream().map(value -> one(filter.getName(), value, all, now));
+      passes =
+          passes.and(
+              filter.getName().equals("reference")
+                  ? each.reduce(_ -> false, Predicate::or)
+                  : each.reduce(_ -> true, Predicate::and));
+    }
+    return passes;
+  }
+
+  private static Predicate<ImageInfo> one(
+      String name, String value, List<ImageInfo> all, Instant now) {
+    return switch (name) {
+      case "dangling" ->
+          isTrue(value)
+              ? image -> image.getRepoTagsCount() == 0
+              : image -> image.getRepoTagsCount() > 0;
+      case "label" -> labelled(value);
+      case "label!" -> labelled(value).negate();
+      case "reference" -> named(value);
+      case "before" -> before(created(value, all));
+      case "since" -> before(created(value, all) + 1).negate();
+      case "until" -> before(seconds(value, now));
+      default ->
+          throw new IllegalArgumentException(
+              "invalid filter '%s': use dangling, label, label!, reference, before, since or until"
+                  .formatted(name));
+    };
+  }
+
+  /// The value of the filter `dangling`.
+  static boolean isTrue(String value) {
+    return switch (value) {
+      case "true", "1" -> true;
+      case "false", "0" -> false;
+      default ->
+          throw new IllegalArgumentException(
+              "invalid filter 'dangling=" + value + "': use true or false");
+    };
+  }
+
+  private static Predicate<ImageInfo> labelled(String label) {
+    var pair = label.split("=", 2);
+    return image ->
+        image.containsLabels(pair[0])
+            && (pair.length == 1 || image.getLabelsOrThrow(pair[0]).equals(pair[1]));
+  }
+
+  private static Predicate<ImageInfo> named(String glob) {
+    var pattern = FileSystems.getDefault().getPathMatcher("glob:" + glob + "{,:*,@*}");
+    return image ->
+        Stream.concat(image.getRepoTagsList().stream(), image.getRepoDigestsList().stream())
+            .anyMatch(name -> pattern.matches(Path.of(name)));
+  }
+
+  private static Predicate<ImageInfo> before(long seconds) {
+    return image -> image.getCreated() < seconds;
+  }
+
+  private static long created(String ref, List<ImageInfo> all) {
+    return all.stream()
+        .filter(
+            named(ref)
+                .or(image -> image.getId().startsWith("sha256:" + ref.replace("sha256:", ""))))
+        .findFirst()
+        .orElseThrow(() -> new IllegalArgumentException("No such image: " + ref))
+        .getCreated();
+  }
+
+  private static long seconds(String time, Instant now) {
+    if (time.matches("[0-9]{1,12}")) {
+      return Long.parseLong(time);
+    }
+    try {
+      return (time.contains("-")
+              ? Instant.parse(time.contains("T") ? time : time + "T00:00:00Z")
+              : now.minus(Duration.parse("PT" + time)))
+          .getEpochSecond();
+    } catch (DateTimeException e) {
+      throw new IllegalArgumentException(
+          "invalid filter 'until=%s': give an age such as 24h or a time such as 2026-01-31T12:00:00Z"
+              .formatted(time),
+          e);
+    }
+  }
+}

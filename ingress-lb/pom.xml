@@ -10,6 +10,18 @@
 
   <dependencies>
     <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-overlay-net</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-codec-http</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-handler</artifactId>
     </dependency>

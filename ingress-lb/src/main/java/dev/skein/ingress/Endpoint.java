@@ -3,6 +3,7 @@ package dev.skein.ingress;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// The address of one task's replica, and whether it gets new connections.
 ///
@@ -11,7 +12,10 @@ import java.util.Objects;
 ///     event loop
 /// @param port 1 to 65,535
 /// @param state whether the replica gets new connections
-public record Endpoint(String taskId, String host, int port, State state) {
+/// @param inside the task's address in its own network namespace, which only its node can reach;
+///     null for a task in the node's network
+public record Endpoint(
+    String taskId, String host, int port, State state, @Nullable InetSocketAddress inside) {
 
   /// The connections that an endpoint gets.
   public enum State {
@@ -36,6 +40,26 @@ public record Endpoint(String taskId, String host, int port, State state) {
               .formatted(taskId, port, PublishedPort.PORT_MAX));
     }
     literal(taskId, host);
+  }
+
+  /// A task in its node's network.
+  public Endpoint(String taskId, String host, int port, State state) {
+    this(taskId, host, port, state, null);
+  }
+
+  /// Whether the replica gets new connections.
+  public boolean ready() {
+    return state == State.READY;
+  }
+
+  /// A copy that gets no new connections.
+  public Endpoint draining() {
+    return new Endpoint(taskId, host, port, State.DRAINING, inside);
+  }
+
+  /// Whether the task runs on the node with this address.
+  public boolean isOn(InetAddress node) {
+    return literal(taskId, host).equals(node);
   }
 
   /// The socket address to connect to.

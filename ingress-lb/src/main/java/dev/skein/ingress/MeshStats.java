@@ -11,7 +11,8 @@ public record MeshStats(List<Port> ports) {
     ports = List.copyOf(ports);
   }
 
-  /// The counters of one port. A UDP session counts as a connection.
+  /// The counters of one port. A UDP session counts as a connection. Bytes that the kernel
+  /// carries include their packets' headers.
   ///
   /// @param serviceId the owning service
   /// @param key port and protocol

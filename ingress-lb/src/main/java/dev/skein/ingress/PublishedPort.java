@@ -1,5 +1,9 @@
 package dev.skein.ingress;
 
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.TrafficPolicy;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -13,12 +17,14 @@ import org.jspecify.annotations.Nullable;
 /// @param protocol the port's transport protocol
 /// @param endpoints the replicas, each task at most once; at most [#ENDPOINTS_MAX]
 /// @param holdTime how long a client waits while no replica answers; null for the mesh's setting
+/// @param options how the port is served
 public record PublishedPort(
     String serviceId,
     int port,
     Protocol protocol,
     List<Endpoint> endpoints,
-    @Nullable Duration holdTime) {
+    @Nullable Duration holdTime,
+    PortOptions options) {
   /// The largest port number.
   public static final int PORT_MAX = 65_535;
 
@@ -40,29 +46,43 @@ public record PublishedPort(
     }
     if (holdTime != null && holdTime.isNegative()) {
       throw new IllegalArgumentException(
-          "port %d/%s is held for %s; give zero or more".formatted(port, protocol, holdTime));
+          "port %s is held for %s; give zero or more"
+              .formatted(new PortKey(port, protocol), holdTime));
     }
     if (endpoints.size() > ENDPOINTS_MAX) {
       throw new IllegalArgumentException(
-          "port %d/%s has %d endpoints; at most %d are allowed"
-              .formatted(port, protocol, endpoints.size(), ENDPOINTS_MAX));
+          "port %s has %d endpoints; at most %d are allowed"
+              .formatted(new PortKey(port, protocol), endpoints.size(), ENDPOINTS_MAX));
     }
     var tasks = new HashSet<String>();
     for (var endpoint : endpoints) {
       if (!tasks.add(endpoint.taskId())) {
         throw new IllegalArgumentException(
-            "port %d/%s lists task %s twice; list each task once"
-                .formatted(port, protocol, endpoint.taskId()));
+            "port %s lists task %s twice; list each task once"
+                .formatted(new PortKey(port, protocol), endpoint.taskId()));
       }
     }
   }
 
-  /// A port with the mesh's own hold time.
+  /// A port with the mesh's own hold time and no options.
   public PublishedPort(String serviceId, int port, Protocol protocol, List<Endpoint> endpoints) {
-    this(serviceId, port, protocol, endpoints, null);
+    this(serviceId, port, protocol, endpoints, null, PortOptions.getDefaultInstance());
   }
 
-  PortKey key() {
+  /// A copy with other options.
+  public PublishedPort withOptions(PortOptions changed) {
+    return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, changed);
+  }
+
+  /// The endpoints as a node uses them: under the local policy, those of other nodes only drain.
+  public List<Endpoint> endpointsFor(InetAddress node) {
+    return options.getPolicy() == TrafficPolicy.TRAFFIC_POLICY_LOCAL
+        ? endpoints.stream().map(each -> each.isOn(node) ? each : each.draining()).toList()
+        : endpoints;
+  }
+
+  /// The port and its protocol.
+  public PortKey key() {
     return new PortKey(port, protocol);
   }
 }

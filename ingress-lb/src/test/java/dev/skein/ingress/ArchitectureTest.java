@@ -12,21 +12,17 @@ import com.tngtech.archunit.lang.ArchRule;
     importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
   @ArchTest
-  static final ArchRule theMeshKnowsNoOtherModule =
+  static final ArchRule theMeshKnowsNeitherManagersNorWorkers =
       noClasses()
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(
-              "dev.skein.v1..",
-              "dev.skein.proto..",
               "dev.skein.state..",
               "dev.skein.manager..",
               "dev.skein.worker..",
-              "dev.skein.overlay..",
               "dev.skein.api..",
               "dev.skein.node..",
               "dev.skein.cli..",
-              "com.google.protobuf..",
               "io.grpc..",
               "org.apache.ratis..");
 }

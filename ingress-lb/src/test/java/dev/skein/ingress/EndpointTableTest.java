@@ -3,6 +3,7 @@ package dev.skein.ingress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.proto.v1.Protocol;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -10,8 +11,8 @@ import org.junit.jupiter.api.Test;
 class EndpointTableTest {
   @Test
   void aPortThatIsPublishedTwiceIsRefusedWithBothOwners() {
-    var one = new PublishedPort("web", 80, Protocol.TCP, List.of());
-    var two = new PublishedPort("shop", 80, Protocol.TCP, List.of());
+    var one = new PublishedPort("web", 80, Protocol.PROTOCOL_TCP, List.of());
+    var two = new PublishedPort("shop", 80, Protocol.PROTOCOL_TCP, List.of());
     assertThatThrownBy(() -> new EndpointTable(List.of(one, two)))
         .hasMessageContainingAll("80/tcp", "web", "shop");
   }
@@ -20,8 +21,8 @@ class EndpointTableTest {
   void theSamePortOfTwoProtocolsIsTwoPorts() {
     new EndpointTable(
         List.of(
-            new PublishedPort("dns", 53, Protocol.TCP, List.of()),
-            new PublishedPort("dns", 53, Protocol.UDP, List.of())));
+            new PublishedPort("dns", 53, Protocol.PROTOCOL_TCP, List.of()),
+            new PublishedPort("dns", 53, Protocol.PROTOCOL_UDP, List.of())));
   }
 
   @Test
@@ -30,7 +31,8 @@ class EndpointTableTest {
         IntStream.range(0, 200_000)
             .mapToObj(i -> new Endpoint("t" + i, "127.0.0.1", 1, Endpoint.State.READY))
             .toList();
-    assertThat(new PublishedPort("web", 80, Protocol.TCP, endpoints).endpoints()).hasSize(200_000);
+    assertThat(new PublishedPort("web", 80, Protocol.PROTOCOL_TCP, endpoints).endpoints())
+        .hasSize(200_000);
   }
 
   @Test
@@ -42,7 +44,8 @@ class EndpointTableTest {
     assertThatThrownBy(() -> new Endpoint("", "127.0.0.1", 1, Endpoint.State.READY))
         .hasMessageContaining("task id");
     var twice = new Endpoint("t", "127.0.0.1", 1, Endpoint.State.READY);
-    assertThatThrownBy(() -> new PublishedPort("web", 80, Protocol.TCP, List.of(twice, twice)))
+    assertThatThrownBy(
+            () -> new PublishedPort("web", 80, Protocol.PROTOCOL_TCP, List.of(twice, twice)))
         .hasMessageContaining("twice");
   }
 }

@@ -8,12 +8,12 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
 /// A blocking client for tests.
-final class TestClient implements AutoCloseable {
+public final class TestClient implements AutoCloseable {
   private static final int TIMEOUT_MILLIS = 60_000;
 
-  final Socket socket = new Socket();
+  public final Socket socket = new Socket();
 
-  TestClient(InetAddress address, int port) {
+  public TestClient(InetAddress address, int port) {
     try {
       socket.connect(new InetSocketAddress(address, port), TIMEOUT_MILLIS);
       socket.setSoTimeout(TIMEOUT_MILLIS);
@@ -22,12 +22,12 @@ final class TestClient implements AutoCloseable {
     }
   }
 
-  void send(String text) throws IOException {
+  public void send(String text) throws IOException {
     socket.getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
   }
 
   /// The next line, without its end.
-  String line() throws IOException {
+  public String line() throws IOException {
     var line = new StringBuilder();
     for (int b = socket.getInputStream().read(); b != '\n'; b = socket.getInputStream().read()) {
       if (b < 0) {
@@ -38,7 +38,7 @@ final class TestClient implements AutoCloseable {
     return line.toString();
   }
 
-  String rest() throws IOException {
+  public String rest() throws IOException {
     return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
   }
 

@@ -5,6 +5,7 @@ import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
+import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
@@ -74,7 +75,7 @@ public final class WorkerNode implements AutoCloseable {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     mesh =
-        new IngressMesh(
+        new ProxyMesh(
             MeshConfig.defaults(config.address())
                 .withEveryAddress(config.everyAddress())
                 .withDescriptorsMax(config.meshDescriptorsMax()),

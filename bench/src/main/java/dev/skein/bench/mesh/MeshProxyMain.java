@@ -3,10 +3,10 @@ package dev.skein.bench.mesh;
 import dev.skein.bench.RealTime;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
-import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
-import dev.skein.ingress.Protocol;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -34,9 +34,9 @@ public final class MeshProxyMain {
           new Endpoint("task" + i, "127.0.0.1", Integer.parseInt(pair[1]), Endpoint.State.READY);
       ports.add(
           new PublishedPort(
-              "service" + i, Integer.parseInt(pair[0]), Protocol.TCP, List.of(endpoint)));
+              "service" + i, Integer.parseInt(pair[0]), Protocol.PROTOCOL_TCP, List.of(endpoint)));
     }
-    try (var mesh = new IngressMesh(config, System::nanoTime)) {
+    try (var mesh = new ProxyMesh(config, System::nanoTime)) {
       var status = mesh.apply(new EndpointTable(ports));
       if (!status.complete()) {
         throw new IllegalStateException("cannot serve: " + status.failed());

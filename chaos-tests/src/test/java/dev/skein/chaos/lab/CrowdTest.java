@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
-import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
-import dev.skein.ingress.Protocol;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -29,12 +29,12 @@ class CrowdTest {
     // The replica accepts no connections; the kernel does.
     try (var replica = new ServerSocket(0, 200, NODE);
         var mesh =
-            new IngressMesh(MeshConfig.defaults(NODE).withDescriptorsMax(200), System::nanoTime)) {
+            new ProxyMesh(MeshConfig.defaults(NODE).withDescriptorsMax(200), System::nanoTime)) {
       int port = freePort();
       var endpoint = new Endpoint("a", "127.0.0.2", replica.getLocalPort(), Endpoint.State.READY);
       mesh.apply(
           new EndpointTable(
-              List.of(new PublishedPort("web", port, Protocol.TCP, List.of(endpoint)))));
+              List.of(new PublishedPort("web", port, Protocol.PROTOCOL_TCP, List.of(endpoint)))));
       try (var crowd =
           Crowd.start(
               Optional.empty(), new InetSocketAddress(NODE, port), 1_000, Duration.ofMinutes(1))) {
@@ -51,7 +51,7 @@ class CrowdTest {
     }
   }
 
-  private static int open(IngressMesh mesh) {
+  private static int open(ProxyMesh mesh) {
     return mesh.stats().ports().getFirst().open();
   }
 }

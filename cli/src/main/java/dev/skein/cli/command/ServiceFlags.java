@@ -34,7 +34,9 @@ final class ServiceFlags {
               'p',
               "port",
               "Publish a port: [PUBLISHED:]TARGET[/tcp|udp], or"
-                  + " published=,target=,protocol=,mode=ingress|host")
+                  + " published=,target=,protocol=,mode=ingress|host; the long form also takes"
+                  + " proxy-protocol=v1|v2, policy=local, affinity=client, app=http,"
+                  + " max-rate=N, max-connections=N")
           .reading(PublishedPort::parse);
 
   private ServiceFlags() {}

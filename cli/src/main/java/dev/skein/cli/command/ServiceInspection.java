@@ -10,6 +10,7 @@ import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.GoDuration;
+import dev.skein.cli.value.PortOption;
 import dev.skein.cli.value.ProcessRuntime;
 import dev.skein.cli.value.Quantity;
 import java.io.IOException;
@@ -209,6 +210,17 @@ final class ServiceInspection {
     }
   }
 
+  private static String portOptions(JsonElement port) {
+    StringBuilder text = new StringBuilder();
+    for (PortOption option : PortOption.values()) {
+      String value = Json.text(port, "Options." + option.field());
+      if (!value.isEmpty()) {
+        text.append(", ").append(option.key()).append('=').append(value);
+      }
+    }
+    return text.toString();
+  }
+
   private static void ports(JsonArray ports, PrettyFields sheet) {
     if (ports.isEmpty()) {
       return;
@@ -223,7 +235,8 @@ final class ServiceInspection {
               + "/"
               + Json.text(port, "Protocol")
               + ", "
-              + Json.text(port, "PublishMode"));
+              + Json.text(port, "PublishMode")
+              + portOptions(port));
     }
   }
 }

@@ -11,7 +11,9 @@ import java.util.Locale;
 /// @param target the task's port, 1-65535
 /// @param protocol `tcp` or `udp`
 /// @param mode `ingress` (every node, balanced) or `host` (the task's node only)
-public record PublishedPort(int published, int target, String protocol, String mode) {
+/// @param options the [PortOption]s in the API's format
+public record PublishedPort(
+    int published, int target, String protocol, String mode, JsonObject options) {
   /// Maximum number of ports in a range.
   public static final int RANGE_MAX = 1024;
 
@@ -29,6 +31,7 @@ public record PublishedPort(int published, int target, String protocol, String m
     String target = "";
     String protocol = "tcp";
     String mode = "ingress";
+    JsonObject options = new JsonObject();
     for (String field : text.split(",", -1)) {
       int equals = field.indexOf('=');
       if (equals < 0) {
@@ -40,17 +43,13 @@ public record PublishedPort(int published, int target, String protocol, String m
         case "target", "target_port" -> target = value;
         case "protocol" -> protocol = checkProtocol(value);
         case "mode" -> mode = checkMode(value);
-        default ->
-            throw new IllegalArgumentException(
-                "invalid field key "
-                    + field.substring(0, equals)
-                    + ": one of published, target, protocol, mode");
+        default -> PortOption.of(field.substring(0, equals).strip()).set(options, value);
       }
     }
     if (target.isEmpty()) {
       throw new IllegalArgumentException("missing mandatory field \"target\" in " + text);
     }
-    return expand(text, published, target, protocol, mode);
+    return expand(text, published, target, protocol, mode, options);
   }
 
   private static List<PublishedPort> parseShort(String text) {
@@ -71,11 +70,17 @@ public record PublishedPort(int published, int target, String protocol, String m
         colon < 0 ? "" : ports.substring(0, colon),
         ports.substring(colon + 1),
         protocol,
-        "ingress");
+        "ingress",
+        new JsonObject());
   }
 
   private static List<PublishedPort> expand(
-      String text, String published, String target, String protocol, String mode) {
+      String text,
+      String published,
+      String target,
+      String protocol,
+      String mode,
+      JsonObject options) {
     int[] targets = range(target, "target");
     int[] outside = published.isEmpty() ? new int[] {0, 0} : range(published, "published");
     int count = targets[1] - targets[0] + 1;
@@ -86,7 +91,7 @@ public record PublishedPort(int published, int target, String protocol, String m
     List<PublishedPort> all = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       int port = published.isEmpty() || outside[0] == 0 ? 0 : outside[0] + i;
-      all.add(new PublishedPort(port, targets[0] + i, protocol, mode));
+      all.add(new PublishedPort(port, targets[0] + i, protocol, mode, options));
     }
     return all;
   }
@@ -142,6 +147,9 @@ public record PublishedPort(int published, int target, String protocol, String m
       json.addProperty("PublishedPort", published);
     }
     json.addProperty("PublishMode", mode);
+    if (!options.isEmpty()) {
+      json.add("Options", options.deepCopy());
+    }
     return json;
   }
 }

@@ -3,7 +3,10 @@ package dev.skein.manager.control;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageOrBuilder;
+import dev.skein.manager.plan.Endpoints;
+import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Options;
+import dev.skein.proto.v1.PortConfig;
 
 /// Preserves spec fields that Docker's API lacks. Docker's clients read a spec, change it and send
 /// back only the fields they know.
@@ -20,6 +23,9 @@ final class BeyondDocker {
   }
 
   private static void keep(Message before, Message.Builder given) {
+    if (before instanceof EndpointSpec old && given instanceof EndpointSpec.Builder endpoint) {
+      endpoint.getPortsBuilderList().forEach(port -> keepOptions(old, port));
+    }
     for (var entry : before.getAllFields().entrySet()) {
       var field = entry.getKey();
       if (field.getOptions().getExtension(Options.beyondDocker)) {
@@ -36,6 +42,20 @@ final class BeyondDocker {
         }
       }
     }
+  }
+
+  /// Docker's client reorders ports, so a port is known by its numbers, protocol and mode.
+  private static void keepOptions(EndpointSpec before, PortConfig.Builder given) {
+    var port = given.build();
+    before.getPortsList().stream()
+        .filter(
+            old ->
+                old.getTargetPort() == port.getTargetPort()
+                    && old.getPublishedPort() == port.getPublishedPort()
+                    && Endpoints.protocol(old) == Endpoints.protocol(port)
+                    && !Endpoints.isHostMode(port))
+        .findFirst()
+        .ifPresent(old -> keep(old, given));
   }
 
   private static boolean isSet(FieldDescriptor field, MessageOrBuilder message) {

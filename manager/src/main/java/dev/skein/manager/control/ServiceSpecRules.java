@@ -252,6 +252,7 @@ final class ServiceSpecRules {
     var published = new HashSet<Published>();
     for (var port : endpoint.getPortsList()) {
       checkPort(port);
+      PortOptionRules.check(port);
       if (endpoint.getMode() == EndpointMode.ENDPOINT_MODE_DNSRR && !Endpoints.isHostMode(port)) {
         throw invalid(
             "EndpointSpec: port %d published with ingress mode can't be used with dnsrr mode: use"

@@ -182,7 +182,9 @@ public final class TaskContent {
   }
 
   private static PortConfig content(PortConfig port) {
+    // Options concern only the mesh, so changing them replaces no task.
     return port.toBuilder()
+        .clearOptions()
         .setProtocol(Endpoints.protocol(port))
         .setPublishMode(
             Endpoints.isHostMode(port)

@@ -2,19 +2,23 @@ package dev.skein.worker.agent;
 
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
-import dev.skein.ingress.Protocol;
+import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Protocol;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Converts the managers' mesh table for the routing mesh. Pure.
 ///
@@ -22,33 +26,25 @@ import java.util.Set;
 /// to the service with ready endpoints, and the other's endpoints only drain.
 record EndpointTables(EndpointTable table, Set<String> unreachable) {
 
-  private record Key(int port, Protocol protocol) {}
-
   /// Converts the table.
   ///
   /// @return the table, and the draining endpoints that it lacks because they have no port or no
   ///     address: no mesh has a connection to them
   static EndpointTables of(List<MeshService> services) {
-    var owners = new LinkedHashMap<Key, MeshService>();
-    var endpoints = new LinkedHashMap<Key, Map<String, Endpoint>>();
+    var owners = new LinkedHashMap<PortKey, MeshService>();
+    var endpoints = new LinkedHashMap<PortKey, Map<String, Endpoint>>();
     for (var service : services) {
       var serves = service.getEndpointsList().stream().anyMatch(each -> !each.getDraining());
       for (var port : service.getPortsList()) {
-        var key = new Key(port.getPublishedPort(), protocol(port));
+        var key = new PortKey(port.getPublishedPort(), protocol(port));
         if (serves || !owners.containsKey(key)) {
           owners.put(key, service);
         }
         var behind = endpoints.computeIfAbsent(key, ignored -> new LinkedHashMap<>());
         for (var endpoint : service.getEndpointsList()) {
           var at = portFor(endpoint, port);
-          if (at > 0 && isAddress(endpoint.getAddr())) {
-            behind.put(
-                endpoint.getTaskId(),
-                new Endpoint(
-                    endpoint.getTaskId(),
-                    endpoint.getAddr(),
-                    at,
-                    endpoint.getDraining() ? Endpoint.State.DRAINING : Endpoint.State.READY));
+          if (at != null && literal(endpoint.getAddr()) != null) {
+            behind.put(endpoint.getTaskId(), endpoint(endpoint, at));
           }
         }
       }
@@ -62,10 +58,11 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
           ports.add(
               new PublishedPort(
                   owner.getServiceId(),
-                  key.port,
-                  key.protocol,
+                  key.port(),
+                  key.protocol(),
                   List.copyOf(behind.values()),
-                  owner.hasHoldTime() ? Times.duration(owner.getHoldTime()) : null));
+                  owner.hasHoldTime() ? Times.duration(owner.getHoldTime()) : null,
+                  options(owner, key)));
         });
     var unreachable = new HashSet<String>();
     for (var service : services) {
@@ -78,31 +75,50 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
     return new EndpointTables(new EndpointTable(ports), unreachable);
   }
 
-  /// Whether this machine can use the address. Nodes tell their own, and one may name an interface
+  private static Endpoint endpoint(MeshEndpoint endpoint, PortConfig at) {
+    var inside = at.getTaskAddr().isEmpty() ? null : literal(at.getTaskAddr());
+    return new Endpoint(
+        endpoint.getTaskId(),
+        endpoint.getAddr(),
+        at.getPublishedPort(),
+        endpoint.getDraining() ? Endpoint.State.DRAINING : Endpoint.State.READY,
+        inside == null ? null : new InetSocketAddress(inside, at.getTargetPort()));
+  }
+
+  private static PortOptions options(MeshService owner, PortKey key) {
+    return owner.getPortsList().stream()
+        .filter(port -> port.getPublishedPort() == key.port() && protocol(port) == key.protocol())
+        .findFirst()
+        .orElseThrow()
+        .getOptions();
+  }
+
+  /// Null if this machine can't use the address. Nodes tell their own, and one may name an
+  // interface
   /// that only its machine has; that must not keep the other endpoints from being served.
-  private static boolean isAddress(String text) {
+  private static @Nullable InetAddress literal(String text) {
     try {
-      var _ = InetAddress.ofLiteral(text);
-      return true;
+      return InetAddress.ofLiteral(text);
     } catch (IllegalArgumentException e) {
-      return false;
+      return null;
     }
   }
 
-  private static int portFor(MeshEndpoint endpoint, PortConfig published) {
+  private static @Nullable PortConfig portFor(MeshEndpoint endpoint, PortConfig published) {
     for (var port : endpoint.getPortsList()) {
       if (port.getTargetPort() == published.getTargetPort()
           && protocol(port) == protocol(published)
+          && port.getPublishedPort() > 0
           && port.getPublishedPort() <= PublishedPort.PORT_MAX) {
-        return port.getPublishedPort();
+        return port;
       }
     }
-    return 0;
+    return null;
   }
 
   private static Protocol protocol(PortConfig port) {
-    return port.getProtocol() == dev.skein.proto.v1.Protocol.PROTOCOL_UDP
-        ? Protocol.UDP
-        : Protocol.TCP;
+    return port.getProtocol() == Protocol.PROTOCOL_UDP
+        ? Protocol.PROTOCOL_UDP
+        : Protocol.PROTOCOL_TCP;
   }
 }

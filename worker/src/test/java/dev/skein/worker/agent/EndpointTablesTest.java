@@ -3,11 +3,11 @@ package dev.skein.worker.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.ingress.Endpoint;
-import dev.skein.ingress.Protocol;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -50,14 +50,14 @@ final class EndpointTablesTest {
             new PublishedPort(
                 "s1",
                 8080,
-                Protocol.TCP,
+                Protocol.PROTOCOL_TCP,
                 List.of(
                     new Endpoint("t1", "127.0.0.2", 20_001, Endpoint.State.READY),
                     new Endpoint("t2", "127.0.0.2", 20_003, Endpoint.State.DRAINING))),
             new PublishedPort(
                 "s1",
                 8443,
-                Protocol.TCP,
+                Protocol.PROTOCOL_TCP,
                 List.of(
                     new Endpoint("t1", "127.0.0.2", 20_002, Endpoint.State.READY),
                     new Endpoint("t2", "127.0.0.2", 20_004, Endpoint.State.DRAINING))));

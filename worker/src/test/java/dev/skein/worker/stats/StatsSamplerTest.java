@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.within;
 
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
-import dev.skein.ingress.Protocol;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
@@ -78,7 +78,7 @@ final class StatsSamplerTest {
   }
 
   private static MeshStats.Port port(String service, int number, int open, int held, long total) {
-    var key = new PortKey(number, Protocol.TCP);
+    var key = new PortKey(number, Protocol.PROTOCOL_TCP);
     return new MeshStats.Port(service, key, open, held, total, total * 100, total * 1000, 0, 0);
   }
 

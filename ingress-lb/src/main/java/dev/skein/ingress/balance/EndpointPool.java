@@ -1,0 +1,169 @@
+package dev.skein.ingress.balance;
+
+import dev.skein.ingress.Endpoint;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// The replicas behind one port, and the choice among them.
+///
+/// Replicas take turns, but the next one yields to its successor when that has strictly fewer open
+/// connections here. On equal load that is exact round robin, so N clients reach N replicas. Under
+/// unequal load it moves work away like the power of two choices (Mitzenmacher, 1996), without its
+/// randomness. Plain least-connections would send every client to a replica that has just started,
+/// or to one that accepts and fails fast; here neither gets more than two turns in N.
+///
+/// A replica that could not be reached is skipped for 100 ms, doubled with each further failure up
+/// to a maximum. It is used earlier when no other is left.
+///
+/// Thread-safe by its own monitor, held for short computations only. Event loops share a pool: the
+/// lock is almost never contended, and a rotation for each loop would not be exact.
+public final class EndpointPool {
+  private static final long AVOID_FIRST_NANOS = 100_000_000;
+  private static final int AVOID_DOUBLINGS_MAX = 20;
+
+  private final long avoidMaxNanos;
+  private final Map<String, Replica> byTask = new HashMap<>();
+  private List<Replica> ready = List.of();
+  private int cursor;
+
+  /// Makes an empty pool.
+  ///
+  /// @param firstTurn where the rotation starts; differs between nodes, so that they don't all
+  ///     start at the same replica
+  public EndpointPool(long avoidMaxNanos, int firstTurn) {
+    this.avoidMaxNanos = avoidMaxNanos;
+    this.cursor = firstTurn & Integer.MAX_VALUE;
+  }
+
+  /// Chooses a ready replica that is not in `tried` and counts `session` as open on it. Null when
+  /// there is none.
+  public synchronized @Nullable Replica acquire(
+      Session session, long nowNanos, Collection<Replica> tried) {
+    var client = session.affinity();
+    var chosen = client == null ? choose(nowNanos, tried) : chooseFor(client, nowNanos, tried);
+    if (chosen != null) {
+      chosen.sessions.add(session);
+      chosen.load.opened();
+    }
+    return chosen;
+  }
+
+  /// Ends the session that [#acquire] counted.
+  public void release(Replica replica, Session session) {
+    boolean removed;
+    synchronized (this) {
+      removed = replica.sessions.remove(session);
+    }
+    if (removed) {
+      replica.load.closed();
+    }
+  }
+
+  /// Skips the replica for a while.
+  public synchronized void failed(Replica replica, long nowNanos) {
+    int doublings = Math.min(replica.failures, AVOID_DOUBLINGS_MAX);
+    replica.failures++;
+    replica.avoidUntilNanos = nowNanos + Math.min(AVOID_FIRST_NANOS << doublings, avoidMaxNanos);
+  }
+
+  /// Resets the replica's failures after an answer.
+  public synchronized void succeeded(Replica replica) {
+    replica.failures = 0;
+  }
+
+  /// Replaces the endpoints and evicts the sessions of removed replicas. An endpoint with a new
+  /// address is a new replica.
+  public void update(List<Endpoint> endpoints, Function<String, TaskLoad> loads) {
+    var gone = new ArrayList<Replica>();
+    synchronized (this) {
+      var kept = new HashMap<String, Replica>();
+      var nowReady = new ArrayList<Replica>();
+      for (var endpoint : endpoints) {
+        var replica = byTask.remove(endpoint.taskId());
+        if (replica != null && !replica.address.equals(endpoint.address())) {
+          gone.add(replica);
+          replica = null;
+        }
+        if (replica == null) {
+          replica = new Replica(endpoint, loads.apply(endpoint.taskId()));
+        }
+        replica.endpoint = endpoint;
+        kept.put(endpoint.taskId(), replica);
+        if (replica.ready()) {
+          nowReady.add(replica);
+        }
+      }
+      gone.addAll(byTask.values());
+      byTask.clear();
+      byTask.putAll(kept);
+      ready = List.copyOf(nowReady);
+    }
+    for (var replica : gone) {
+      for (var session : sessionsOf(replica)) {
+        session.evict(replica);
+      }
+    }
+  }
+
+  /// Whether no replica takes new connections.
+  public synchronized boolean isEmpty() {
+    return ready.isEmpty();
+  }
+
+  /// Whether the replica gets no new connections.
+  public synchronized boolean draining(Replica replica) {
+    return !replica.ready();
+  }
+
+  private synchronized List<Session> sessionsOf(Replica replica) {
+    return List.copyOf(replica.sessions);
+  }
+
+  private @Nullable Replica choose(long nowNanos, Collection<Replica> tried) {
+    int size = ready.size();
+    if (size == 0) {
+      return null;
+    }
+    int start = cursor % size;
+    cursor = start + 1;
+    Replica first = null;
+    Replica soonest = null;
+    for (int i = 0; i < size; i++) {
+      var candidate = ready.get((start + i) % size);
+      if (tried.contains(candidate)) {
+        continue;
+      }
+      if (candidate.avoided(nowNanos)) {
+        if (soonest == null || candidate.avoidUntilNanos - soonest.avoidUntilNanos < 0) {
+          soonest = candidate;
+        }
+        continue;
+      }
+      if (first == null) {
+        // Moves the turn past skipped replicas; otherwise their neighbour would get their share.
+        first = candidate;
+        cursor = (start + i) % size + 1;
+      } else {
+        return candidate.sessions.size() < first.sessions.size() ? candidate : first;
+      }
+    }
+    return first != null ? first : soonest;
+  }
+
+  private @Nullable Replica chooseFor(
+      InetAddress client, long nowNanos, Collection<Replica> tried) {
+    return ready.stream()
+        .filter(each -> !tried.contains(each))
+        .max(
+            Comparator.comparing((Replica each) -> !each.avoided(nowNanos))
+                .thenComparing(each -> each.endpoint, Affinity.order(Affinity.bucket(client))))
+        .orElse(null);
+  }
+}

@@ -1,0 +1,37 @@
+package dev.skein.ingress.balance;
+
+import dev.skein.ingress.Endpoint;
+import java.net.InetSocketAddress;
+import java.util.HashSet;
+import java.util.Set;
+
+/// One endpoint behind one port. Its [EndpointPool]'s monitor guards the mutable fields.
+public final class Replica {
+  /// Where the replica listens.
+  public final InetSocketAddress address;
+  final TaskLoad load;
+  final Set<Session> sessions = new HashSet<>();
+
+  Endpoint endpoint;
+  int failures;
+  long avoidUntilNanos;
+
+  Replica(Endpoint endpoint, TaskLoad load) {
+    this.endpoint = endpoint;
+    this.address = endpoint.address();
+    this.load = load;
+  }
+
+  boolean ready() {
+    return endpoint.ready();
+  }
+
+  boolean avoided(long nowNanos) {
+    return failures > 0 && avoidUntilNanos - nowNanos > 0;
+  }
+
+  @Override
+  public String toString() {
+    return endpoint.toString();
+  }
+}

@@ -1,0 +1,15 @@
+package dev.skein.ingress.balance;
+
+import java.net.InetAddress;
+/// An open TCP connection or UDP session on a replica.
+import org.jspecify.annotations.Nullable;
+
+public interface Session {
+  /// Leaves a removed replica. Any thread may call this; it returns at once.
+  void evict(Replica replica);
+
+  /// The address that chooses the replica; null lets the replicas take turns.
+  default @Nullable InetAddress affinity() {
+    return null;
+  }
+}

@@ -1,0 +1,114 @@
+package dev.skein.ingress.kernel;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.skein.ingress.PortKey;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.proto.v1.Protocol;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+/// The connections that entered the mesh on this node, as the kernel tracks them.
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+
+record Conntrack(Namespace host) {
+  /// Protocol, seconds left, published port, and the source of answers.
+  private static final Pattern OPEN =
+      Pattern.compile(
+          "(tcp|udp) +\\d+ (\\d+) (?!TIME_WAIT|CLOSE ).*? dport=(\\d+) .*?src=(\\S+) \\S+"
+              + " sport=(\\d+)");
+
+  private static final String MARK = "--mark=" + Ruleset.ENTERED;
+
+  /// From a published port to one replica.
+  record Route(PortKey port, InetSocketAddress target) {}
+
+  /// The open connections of a route.
+  ///
+  /// @param idleSeconds UDP only: at least this long none had a datagram
+  record Flows(int count, int idleSeconds) {
+    Flows plus(Flows other) {
+      return new Flows(count + other.count, Math.min(idleSeconds, other.idleSeconds));
+    }
+  }
+
+  /// Sums up the kernel's table while it is read, because it may have millions of entries.
+  Map<Route, Flows> open() throws IOException {
+    int single = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout");
+    int stream = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout_stream");
+    var flows = new HashMap<Route, Flows>();
+    run(
+        line -> {
+          var entry = OPEN.matcher(line);
+          if (entry.lookingAt()) {
+            var port = port(entry.group(1), entry.group(3));
+            var target =
+                new InetSocketAddress(
+                    InetAddress.ofLiteral(entry.group(4)), Integer.parseInt(entry.group(5)));
+            // Every datagram starts the timeout anew; the kernel rounds the rest down.
+            int left = Integer.parseInt(entry.group(2));
+            int idle =
+                port.protocol() == Protocol.PROTOCOL_UDP
+                    ? (left > single ? stream : single) - left - 1
+                    : 0;
+            flows.merge(new Route(port, target), new Flows(1, idle), Flows::plus);
+          }
+        },
+        "conntrack",
+        "--dump",
+        MARK);
+    return flows;
+  }
+
+  /// Forgets a route's connections. The next datagram or SYN chooses another replica; any other TCP
+  /// segment gets a reset.
+  void delete(Route route) throws IOException {
+    run(
+        _ -> {},
+        "conntrack",
+        "--delete",
+        MARK,
+        "-p",
+        route.port().protocolName(),
+        "--orig-port-dst=" + route.port().port(),
+        "--reply-src=" + route.target().getAddress().getHostAddress(),
+        "--reply-port-src=" + route.target().getPort());
+  }
+
+  /// Forgets a node's UDP flows and unanswered SYNs, so that their next packet finds another way.
+  void deleteUnanswered(InetAddress node) throws IOException {
+    var source = "--reply-src=" + node.getHostAddress();
+    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "tcp", "--state=SYN_SENT");
+    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "udp");
+  }
+
+  void deleteAll() throws IOException {
+    run(_ -> {}, "conntrack", "--delete", MARK);
+  }
+
+  static PortKey port(String protocol, String number) {
+    return new PortKey(
+        Integer.parseInt(number),
+        protocol.equals("udp") ? Protocol.PROTOCOL_UDP : Protocol.PROTOCOL_TCP);
+  }
+
+  private void run(Consumer<String> lines, String... command) throws IOException {
+    var process = new ProcessBuilder(host.command(command)).start();
+    try (var _ = new Watchdog(process);
+        var output = process.inputReader(US_ASCII)) {
+      for (var line = output.readLine(); line != null; line = output.readLine()) {
+        lines.accept(line);
+      }
+      // The exit code is 1 also when there was nothing to delete.
+      var summary = new String(process.getErrorStream().readAllBytes(), US_ASCII);
+      if (!summary.contains("flow entries have been")) {
+        throw new IOException("conntrack failed: " + summary.strip());
+      }
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+}

@@ -1,0 +1,17 @@
+package dev.skein.ingress.kernel;
+
+import dev.skein.overlay.kernel.Namespace;
+/// Reads the kernel's network settings.
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+final class Sysctl {
+  private Sysctl() {}
+
+  /// The number in a file below `/proc/sys/net`.
+  static int read(Namespace host, String file) throws IOException {
+    return host.call(
+        () -> Integer.parseInt(Files.readAllLines(Path.of("/proc/sys/net", file)).getFirst()));
+  }
+}

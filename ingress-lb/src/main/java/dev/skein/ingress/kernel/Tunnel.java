@@ -1,0 +1,113 @@
+package dev.skein.ingress.kernel;
+
+import dev.skein.overlay.kernel.Firewall;
+import dev.skein.overlay.kernel.Namespace;
+import java.io.IOException;
+import java.net.NetworkInterface;
+/// The VXLAN link that carries clients' packets between nodes with their source unchanged. A
+/// packet's mark chooses the node, so the link needs no subnet.
+///
+/// @param peers this node first
+/// @param port the UDP port of VXLAN
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+record Tunnel(Namespace host, List<Peer> peers, int port) {
+  static final String LINK = "skmesh";
+  static final int VNI = 4096;
+
+  private static final int VXLAN_BYTES = 50;
+  private static final int ETHERNET_MTU = 1500;
+
+  /// Never used, but the reverse path filter drops everything on a link without an address.
+  private static final String ADDRESS = "169.254.63.1/32";
+
+  private static final Pattern RULE = Pattern.compile("fwmark 0x(53000\\p{XDigit}{3}) ");
+
+  Peer self() {
+    return peers.getFirst();
+  }
+
+  List<Peer> others() {
+    return peers.subList(1, peers.size());
+  }
+
+  static boolean exists(Namespace host) throws IOException {
+    return host.call(() -> NetworkInterface.getByName(LINK) != null);
+  }
+
+  /// Makes or corrects the link and the way to each peer.
+  void ensure() throws IOException {
+    var found = host.ip(List.of("rule show", "link show type vxlan"));
+    var commands = new ArrayList<String>();
+    if (!found.contains(LINK + ":")) {
+      commands.add(
+          "link add %s type vxlan id %s dstport %s local %s nolearning"
+              .formatted(LINK, VNI, port, self().dataAddress().getHostAddress()));
+    }
+    if (!found.contains(self().mac())) {
+      // Only if necessary: it empties the link's neighbours.
+      commands.add("link set %s address %s".formatted(LINK, self().mac()));
+    }
+    commands.add("link set %s mtu %s up".formatted(LINK, host.call(this::mtu)));
+    commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
+    var stale = marks(found);
+    var forwarding = new ArrayList<String>();
+    for (var peer : others()) {
+      forwarding.add(
+          "fdb replace %s dev %s dst %s self permanent"
+              .formatted(peer.mac(), LINK, peer.dataAddress().getHostAddress()));
+      commands.add(
+          "neigh replace %s lladdr %s dev %s nud permanent"
+              .formatted(peer.host(), peer.mac(), LINK));
+      commands.add(
+          "route replace default via %s dev %s onlink table %s"
+              .formatted(peer.host(), LINK, peer.mark()));
+      if (!stale.remove(peer.mark())) {
+        commands.add(rule("add", peer.mark()));
+      }
+    }
+    stale.forEach(mark -> commands.add(rule("delete", mark)));
+    host.ip(commands);
+    host.bridge(forwarding);
+    // The higher of both settings counts, and the strict one (1) would drop all clients.
+    host.sysctl(
+        "net.ipv4.conf." + LINK + ".rp_filter",
+        Sysctl.read(host, "ipv4/conf/all/rp_filter") == 0 ? "0" : "2");
+    Firewall.open(host, LINK);
+  }
+
+  /// Removes all that [#ensure] made; routes and neighbours go with the link.
+  static void remove(Namespace host) throws IOException {
+    Firewall.close(host, LINK);
+    var found = host.ip(List.of("rule show", "link show type vxlan"));
+    var commands = new ArrayList<String>();
+    marks(found).forEach(mark -> commands.add(rule("delete", mark)));
+    if (found.contains(LINK + ":")) {
+      commands.add("link delete " + LINK);
+    }
+    host.ip(commands);
+  }
+
+  private int mtu() throws IOException {
+    var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
+    return (underlay == null || underlay.isLoopback() ? ETHERNET_MTU : underlay.getMTU())
+        - VXLAN_BYTES;
+  }
+
+  private static String rule(String verb, int mark) {
+    return "rule %s pref 90 fwmark %s lookup %s".formatted(verb, mark, mark);
+  }
+
+  private static Set<Integer> marks(String rules) {
+    return RULE.matcher(rules)
+        .results()
+        .map(rule -> HexFormat.fromHexDigits(rule.group(1)))
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+}

@@ -1,0 +1,61 @@
+package dev.skein.ingress.proxy;
+
+import java.util.concurrent.TimeUnit;
+
+/// One client's wait for a replica, between its rounds of attempts. Confined to its event loop.
+
+final class Hold {
+  /// Attempts before the client is held for a moment. Bounds the work that one client causes at
+  // once.
+  static final int TRIES_PER_ROUND_MAX = 16;
+
+  /// The first and the longest wait between two rounds of attempts.
+  private static final long PAUSE_FIRST_NANOS = 10_000_000;
+
+  private static final long PAUSE_MAX_NANOS = 250_000_000;
+
+  private final TcpListener listener;
+  private final MeshLoop loop;
+  private final Runnable retry;
+  private boolean held;
+  private long sinceNanos;
+  private long pauseNanos;
+
+  /// @param retry begins another round if the client still waits
+  Hold(TcpListener listener, MeshLoop loop, Runnable retry) {
+    this.listener = listener;
+    this.loop = loop;
+    this.retry = retry;
+  }
+
+  /// Schedules the next round. Returns false, and counts the client as refused, when it may not
+  // wait.
+  boolean retryLater() {
+    long now = loop.nanoTime.getAsLong();
+    if (!held && listener.tryHold(this)) {
+      held = true;
+      sinceNanos = now;
+      pauseNanos = PAUSE_FIRST_NANOS;
+    }
+    long left = sinceNanos + listener.holdNanos() - now;
+    if (!held || left <= 0 || listener.isClosed()) {
+      listener.counters.refused.increment();
+      return false;
+    }
+    var _ = loop.io.schedule(retry, Math.min(pauseNanos, left), TimeUnit.NANOSECONDS);
+    pauseNanos = Math.min(pauseNanos * 2, PAUSE_MAX_NANOS);
+    return true;
+  }
+
+  /// Begins the next round at once. Any thread may call this.
+  void retryNow() {
+    loop.execute(retry);
+  }
+
+  void end() {
+    if (held) {
+      held = false;
+      listener.endHold(this);
+    }
+  }
+}

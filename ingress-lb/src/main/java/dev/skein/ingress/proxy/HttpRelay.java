@@ -1,0 +1,257 @@
+package dev.skein.ingress.proxy;
+
+import dev.skein.ingress.balance.Replica;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+/// One client connection of a port with `app=http`: its requests go to replicas one after another.
+///
+/// The client is read only while none of its input waits, and a replica only while the client takes
+/// bytes. Confined to its event loop.
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.util.ReferenceCountUtil;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+final class HttpRelay extends ChannelInboundHandlerAdapter {
+  /// How long input is discarded after the last answer. Closing with unread bytes would send a
+  // reset,
+  /// which could overtake the answer.
+  private static final long LINGER_SECONDS = 5;
+
+  final TcpListener listener;
+  final MeshLoop loop;
+  final DuplexChannel client;
+  final Origin origin;
+  final Map<Replica, HttpLink> idleLinks = new HashMap<>();
+
+  /// Parts of requests, bytes after an upgrade, and the event for the input's end.
+  private final ArrayDeque<Object> input = new ArrayDeque<>();
+
+  private @Nullable HttpExchange exchange;
+  private @Nullable Future<?> linger;
+  private boolean finished;
+
+  HttpRelay(TcpListener listener, MeshLoop loop, DuplexChannel client, Origin origin) {
+    this.listener = listener;
+    this.loop = loop;
+    this.client = client;
+    this.origin = origin;
+  }
+
+  void start() {
+    var encoder =
+        new HttpResponseEncoder() {
+          @Override
+          protected boolean isContentAlwaysEmpty(HttpResponse response) {
+            return HttpRules.hasNoBody(exchange == null ? null : exchange.request, response);
+          }
+        };
+    // One read at a time bounds the input that waits.
+    client
+        .config()
+        .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(1));
+    listener.httpClients.add(this);
+    register(
+        client,
+        listener.counters.bytesFromClients,
+        new HttpRequestDecoder(HttpRules.limits()),
+        encoder,
+        this);
+    var _ = client.closeFuture().addListener(_ -> closed());
+  }
+
+  /// Puts a channel on this event loop and counts the bytes that it reads.
+  void register(DuplexChannel channel, LongAdder bytesRead, ChannelHandler... handlers) {
+    var counter =
+        new ChannelInboundHandlerAdapter() {
+          @Override
+          public void channelRead(ChannelHandlerContext context, Object bytes) {
+            bytesRead.add(((ByteBuf) bytes).readableBytes());
+            context.fireChannelRead(bytes);
+          }
+        };
+    channel.config().setAllocator(loop.allocator).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+    channel.pipeline().addLast(counter).addLast(handlers);
+    var _ = loop.io.register(channel);
+  }
+
+  /// Does all that is possible now: begins the next request, and moves bytes both ways.
+  void advance() {
+    client.flush();
+    if (exchange == null && !input.isEmpty() && client.isWritable()) {
+      begin(input.remove());
+    }
+    if (exchange != null) {
+      exchange.forward(input);
+    }
+    client.config().setAutoRead(input.isEmpty());
+  }
+
+  /// For events that arrive in the middle of a write.
+  void advanceLater() {
+    loop.execute(this::advance);
+  }
+
+  private void begin(Object first) {
+    if (first instanceof ChannelInputShutdownEvent) {
+      finish();
+    } else if (first instanceof HttpRequest request
+        && request.decoderResult().isSuccess()
+        && HttpRules.isValid(request)) {
+      exchange = new HttpExchange(this, request);
+      exchange.connect();
+    } else {
+      ReferenceCountUtil.release(first);
+      fail(HttpResponseStatus.BAD_REQUEST);
+    }
+  }
+
+  /// Ends the current exchange after its whole answer.
+  void exchanged(boolean keepAlive) {
+    endExchange();
+    if (!keepAlive || listener.isClosed()) {
+      finish();
+    }
+  }
+
+  /// Answers with an error; resets the connection if another answer has begun.
+  void fail(HttpResponseStatus status) {
+    if (exchange == null || !exchange.hasAnswered()) {
+      write(client, HttpRules.error(status));
+      finish();
+    } else if (client.isOpen()) {
+      client.config().setOption(ChannelOption.SO_LINGER, 0);
+      close();
+    }
+  }
+
+  /// Any thread may call this.
+  void closeIfIdle() {
+    loop.execute(
+        () -> {
+          if (exchange == null && !finished) {
+            finish();
+          }
+        });
+  }
+
+  void close() {
+    var _ = client.close();
+  }
+
+  private void finish() {
+    release();
+    client.config().setAutoRead(true);
+    shutdownOutput(
+        client,
+        () -> {
+          if (client.isInputShutdown()) {
+            close();
+          } else {
+            linger = loop.io.schedule(this::close, LINGER_SECONDS, TimeUnit.SECONDS);
+          }
+        });
+  }
+
+  private void closed() {
+    release();
+    if (linger != null) {
+      linger.cancel(false);
+    }
+    listener.httpClients.remove(this);
+    listener.ended();
+  }
+
+  private void release() {
+    finished = true;
+    endExchange();
+    List.copyOf(idleLinks.values()).forEach(HttpLink::close);
+    input.forEach(ReferenceCountUtil::release);
+    input.clear();
+  }
+
+  private void endExchange() {
+    if (exchange != null) {
+      exchange.end();
+      exchange = null;
+    }
+  }
+
+  /// Logs a failure, unless it is only a broken connection.
+  void report(Throwable cause) {
+    if (!(cause instanceof IOException)) {
+      listener.warn("an HTTP connection failed", cause);
+    }
+  }
+
+  /// Queues a message; a failure goes to the channel's handler.
+  static void write(DuplexChannel to, Object message) {
+    var _ = to.write(message, to.voidPromise());
+  }
+
+  /// Sends FIN after all queued bytes.
+  static void shutdownOutput(DuplexChannel to, Runnable then) {
+    var _ =
+        to.pipeline()
+            .firstContext()
+            .writeAndFlush(Unpooled.EMPTY_BUFFER)
+            .addListener(
+                _ -> {
+                  var _ = to.shutdownOutput().addListener(_ -> then.run());
+                });
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object message) {
+    if (finished) {
+      ReferenceCountUtil.release(message);
+    } else {
+      input.add(message);
+    }
+  }
+
+  @Override
+  public void channelReadComplete(ChannelHandlerContext context) {
+    advance();
+  }
+
+  @Override
+  public void channelWritabilityChanged(ChannelHandlerContext context) {
+    advanceLater();
+  }
+
+  @Override
+  public void userEventTriggered(ChannelHandlerContext context, Object event) {
+    if (event instanceof ChannelInputShutdownEvent) {
+      channelRead(context, event);
+      advance();
+      if (linger != null) {
+        close();
+      }
+    }
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+    report(cause);
+    close();
+  }
+}

@@ -1,0 +1,128 @@
+package dev.skein.ingress.proxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpMessage;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpStatusClass;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.util.NetUtil;
+/// What a proxy must check and change in HTTP/1.1 messages (RFC 9110, 7.6; RFC 9112, 6).
+///
+/// Every message is parsed and written anew. One whose length could be read in two ways is refused,
+/// so that no request can hide in another's body.
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+final class HttpRules {
+  private static final int LINE_BYTES_MAX = 16 * 1024;
+  private static final int HEADER_BYTES_MAX = 64 * 1024;
+  private static final int CHUNK_BYTES_MAX = 64 * 1024;
+
+  /// Headers that stay even if `Connection` names them.
+  private static final Set<String> KEPT =
+      Set.of("content-length", "transfer-encoding", "host", "upgrade");
+
+  private static final Set<HttpMethod> SAFE =
+      Set.of(HttpMethod.GET, HttpMethod.HEAD, HttpMethod.OPTIONS);
+
+  private HttpRules() {}
+
+  static HttpDecoderConfig limits() {
+    return new HttpDecoderConfig()
+        .setMaxInitialLineLength(LINE_BYTES_MAX)
+        .setMaxHeaderSize(HEADER_BYTES_MAX)
+        .setMaxChunkSize(CHUNK_BYTES_MAX);
+  }
+
+  /// Whether the request may go to a replica.
+  static boolean isValid(HttpRequest request) {
+    int hosts = request.headers().getAll("Host").size();
+    return hasClearLength(request)
+        && (hosts == 1 || (hosts == 0 && !isHttp11(request)))
+        && !request.method().equals(HttpMethod.CONNECT)
+        && request.uri().chars().allMatch(each -> each > ' ' && each <= '~')
+        // An early draft of WebSocket, for which Netty reads a body that no header announces.
+        && !request.headers().contains("Sec-WebSocket-Key1");
+  }
+
+  static boolean hasClearLength(HttpMessage message) {
+    var codings = message.headers().getAll("Transfer-Encoding");
+    return message.protocolVersion().majorVersion() == 1
+        && (codings.isEmpty()
+            || (isHttp11(message)
+                && String.join(",", codings).equalsIgnoreCase("chunked")
+                && !HttpUtil.isContentLengthSet(message)));
+  }
+
+  static boolean isHttp11(HttpMessage message) {
+    return message.protocolVersion().equals(HttpVersion.HTTP_1_1);
+  }
+
+  /// Whether the request can be sent a second time: it changes nothing and has no body.
+  static boolean isRepeatable(HttpRequest request) {
+    return SAFE.contains(request.method())
+        && !HttpUtil.isTransferEncodingChunked(request)
+        && HttpUtil.getContentLength(request, 0L) == 0;
+  }
+
+  static boolean isUpgrade(HttpMessage message) {
+    return message.headers().contains("Upgrade")
+        && message.headers().containsValue("Connection", "upgrade", true);
+  }
+
+  static boolean isInterim(HttpResponse response) {
+    return response.status().codeClass() == HttpStatusClass.INFORMATIONAL;
+  }
+
+  static boolean hasNoBody(@Nullable HttpRequest request, HttpResponse response) {
+    return (request != null && request.method().equals(HttpMethod.HEAD))
+        || isInterim(response)
+        || response.status().equals(HttpResponseStatus.NO_CONTENT)
+        || response.status().equals(HttpResponseStatus.NOT_MODIFIED);
+  }
+
+  /// Removes the headers that concern only the connection on which the message came.
+  static void removeHopHeaders(HttpMessage message) {
+    var headers = message.headers();
+    if (isUpgrade(message)) {
+      // The next hop takes part in the upgrade and needs its headers.
+      return;
+    }
+    for (var name : String.join(",", headers.getAll("Connection")).split(",", -1)) {
+      if (!KEPT.contains(name.strip().toLowerCase(Locale.ROOT))) {
+        headers.remove(name.strip());
+      }
+    }
+    headers.remove("Connection").remove("Keep-Alive").remove("Proxy-Connection");
+  }
+
+  /// Appends the client to `X-Forwarded-For`.
+  static void addClient(HttpRequest request, InetAddress client) {
+    var hops = new ArrayList<>(request.headers().getAll("X-Forwarded-For"));
+    hops.add(NetUtil.toAddressString(client));
+    request.headers().set("X-Forwarded-For", String.join(", ", hops));
+  }
+
+  /// The mesh's own answer, the last on its connection.
+  static FullHttpResponse error(HttpResponseStatus status) {
+    var response =
+        new DefaultFullHttpResponse(
+            HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(status + "\n", US_ASCII));
+    response.headers().set("Content-Type", "text/plain");
+    HttpUtil.setContentLength(response, response.content().readableBytes());
+    HttpUtil.setKeepAlive(response, false);
+    return response;
+  }
+}

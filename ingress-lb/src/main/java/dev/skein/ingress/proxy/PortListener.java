@@ -1,0 +1,220 @@
+package dev.skein.ingress.proxy;
+
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.PortKey;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.balance.EndpointPool;
+import dev.skein.ingress.balance.TaskLoad;
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.SessionAffinity;
+import io.netty.util.concurrent.Future;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// One published port on this node, bound or waiting to be.
+abstract sealed class PortListener permits TcpListener, UdpListener {
+  private static final Logger log = LoggerFactory.getLogger(PortListener.class);
+  private static final long WARN_NANOS_MIN = 1_000_000_000;
+  private static final long BIND_RETRY_FIRST_NANOS = 200_000_000;
+
+  final PortKey key;
+  final MeshConfig config;
+  final MeshLoop loop;
+  final EndpointPool pool;
+  final PortCounters counters = new PortCounters();
+  final DescriptorBudget descriptors;
+
+  private volatile PublishedPort port;
+  private volatile @Nullable String failure;
+  private volatile boolean closed;
+  private volatile boolean warned;
+  private volatile long warnedNanos;
+
+  // Confined to the loop's thread.
+  private final RateLimit rate = new RateLimit();
+  private boolean bound;
+  private long retryNanos = BIND_RETRY_FIRST_NANOS;
+  private @Nullable Future<?> retry;
+
+  PortListener(PublishedPort port, MeshConfig config, MeshLoop loop, DescriptorBudget descriptors) {
+    this.key = port.key();
+    this.port = new PublishedPort(port.serviceId(), port.port(), port.protocol(), List.of());
+    this.config = config;
+    this.loop = loop;
+    this.descriptors = descriptors;
+    var address = config.address().getAddress();
+    this.pool =
+        new EndpointPool(config.tcp().avoidMax().toNanos(), address[address.length - 1] & 0xff);
+    this.failure = "port %s is not bound yet".formatted(key);
+  }
+
+  /// Binds on the loop's thread.
+  ///
+  /// @throws IOException when the port can't be bound; no socket is left open then
+  abstract void bind() throws IOException;
+
+  /// Stops listening, on the loop's thread.
+  abstract void unbind();
+
+  /// Resets the clients that wait for a replica, on the loop's thread.
+  abstract void endHeld();
+
+  final String serviceId() {
+    return port.serviceId();
+  }
+
+  final PortOptions options() {
+    return port.options();
+  }
+
+  /// Takes the port's current settings and endpoints.
+  final void serve(PublishedPort next, Function<String, TaskLoad> loads) {
+    if (!next.equals(port)) {
+      port = next;
+      pool.update(next.endpointsFor(config.address()), loads);
+    }
+  }
+
+  /// The address that chooses this client's replica, or null.
+  final @Nullable InetAddress affinity(InetSocketAddress client) {
+    return options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT
+        ? client.getAddress()
+        : null;
+  }
+
+  /// How long a client may wait for a replica.
+  final long holdNanos() {
+    return Objects.requireNonNullElse(port.holdTime(), config.tcp().holdTime()).toNanos();
+  }
+
+  /// The reason why the port is not bound, or null when it is.
+  final @Nullable String failure() {
+    return failure;
+  }
+
+  final boolean isClosed() {
+    return closed;
+  }
+
+  /// Tries to bind the port unless it is bound; completes after the attempt, successful or not.
+  final CompletableFuture<Void> ensureBound() {
+    var done = new CompletableFuture<Void>();
+    loop.execute(() -> attempt(done));
+    return done;
+  }
+
+  /// Closes the port; completes when it is free.
+  final CompletableFuture<Void> close() {
+    closed = true;
+    var done = new CompletableFuture<Void>();
+    loop.execute(
+        () -> {
+          cancelRetry();
+          unbind();
+          endHeld();
+          bound = false;
+          done.complete(null);
+        });
+    return done;
+  }
+
+  /// Counts a new connection that needs `cost` descriptors. Returns false, and counts the client as
+  /// refused, when the port is at one of its limits or has its share of the node's descriptors.
+  final boolean admit(int cost, int nodeMax) {
+    var options = options();
+    if (options.getMaxRate() > 0
+        && !rate.tryTake(options.getMaxRate(), loop.nanoTime.getAsLong())) {
+      counters.refused.increment();
+      warn("new clients are turned away", () -> "max-rate is " + options.getMaxRate());
+      return false;
+    }
+    int connectionsMax = options.getMaxConnections() > 0 ? options.getMaxConnections() : nodeMax;
+    int open = counters.open.incrementAndGet();
+    if (open <= connectionsMax && descriptors.tryTake(cost, (open - 1) * cost)) {
+      counters.total.increment();
+      return true;
+    }
+    counters.open.decrementAndGet();
+    counters.refused.increment();
+    warn("new clients are turned away", () -> whyFull(open - 1, connectionsMax));
+    return false;
+  }
+
+  private static String whyFull(int open, int connectionsMax) {
+    return open >= connectionsMax
+        ? "the port has its %d connections".formatted(connectionsMax)
+        : "%d connections are its share of the files that the daemon may open; to serve more,"
+            .concat(" raise the daemon's limit (LimitNOFILE=, ulimit -n)")
+            .formatted(open);
+  }
+
+  /// Ends a connection that [#admit] counted.
+  final void leave(int cost) {
+    descriptors.giveBack(cost);
+    counters.open.decrementAndGet();
+  }
+
+  /// Logs a shortage on the node, at most once a second because it affects every connection.
+  final void warn(String what, Throwable cause) {
+    warn(what, cause::toString);
+  }
+
+  private void warn(String what, Supplier<String> why) {
+    long now = loop.nanoTime.getAsLong();
+    if (warned && now - warnedNanos < WARN_NANOS_MIN) {
+      return;
+    }
+    warned = true;
+    warnedNanos = now;
+    log.warn("port {}: {}: {}", key, what, why.get());
+  }
+
+  final void failed(String what, RuntimeException bug) {
+    log.error("port {}: {}", key, what, bug);
+  }
+
+  private void attempt(CompletableFuture<Void> done) {
+    if (closed || bound) {
+      done.complete(null);
+      return;
+    }
+    cancelRetry();
+    try {
+      bind();
+      bound = true;
+      failure = null;
+      retryNanos = BIND_RETRY_FIRST_NANOS;
+    } catch (IOException | RuntimeException e) {
+      failure =
+          "port %s cannot be bound: %s; stop what listens there or publish another port"
+              .concat(" (it is tried again)")
+              .formatted(key, e.getMessage());
+      retryLater();
+    }
+    done.complete(null);
+  }
+
+  private void retryLater() {
+    retry =
+        loop.io.schedule(
+            () -> attempt(new CompletableFuture<>()), retryNanos, TimeUnit.NANOSECONDS);
+    retryNanos = Math.min(retryNanos * 2, config.bindRetryMax().toNanos());
+  }
+
+  private void cancelRetry() {
+    if (retry != null) {
+      retry.cancel(false);
+      retry = null;
+    }
+  }
+}

@@ -1,0 +1,234 @@
+package dev.skein.ingress.proxy;
+
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.IngressMesh;
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.MeshStats;
+import dev.skein.ingress.MeshStatus;
+import dev.skein.ingress.PortKey;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.balance.TaskLoad;
+import dev.skein.ingress.socket.Transport;
+import dev.skein.proto.v1.Protocol;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/// The mesh as a proxy: listens on every published port and relays each client's bytes.
+///
+/// Connections of a removed replica end once the clients have its last bytes. The event loops start
+/// with the first port. Thread-safe.
+public final class ProxyMesh implements IngressMesh {
+  /// Bounds the wait for a stuck event loop; binding itself is immediate.
+  private static final long SETTLE_SECONDS_MAX = 30;
+
+  private static final long SHUTDOWN_SECONDS_MAX = 2;
+
+  private final MeshConfig config;
+  private final LongSupplier nanoTime;
+  private final Transport transport;
+  private final DescriptorBudget descriptors;
+
+  // All guarded by this.
+  private final Map<PortKey, PortListener> listeners = new HashMap<>();
+  private final Map<String, TaskLoad> tasks = new HashMap<>();
+  private @Nullable MultiThreadIoEventLoopGroup group;
+  private List<MeshLoop> loops = List.of();
+  private int turn;
+  private boolean closed;
+
+  private volatile Consumer<String> drained = task -> {};
+  private volatile Consumer<String> waiting = service -> {};
+
+  /// Makes a mesh without ports or threads.
+  ///
+  /// @param nanoTime a monotonic clock in nanoseconds, read from event loops
+  public ProxyMesh(MeshConfig config, LongSupplier nanoTime) {
+    this.config = config;
+    this.nanoTime = nanoTime;
+    this.transport = Transport.choose(config.preferNative());
+    this.descriptors = new DescriptorBudget(config.descriptorsMax());
+  }
+
+  /// The kernel interface that this mesh uses.
+  public Transport transport() {
+    return transport;
+  }
+
+  @Override
+  public void onDrained(Consumer<String> listener) {
+    drained = listener;
+  }
+
+  @Override
+  public void onWaiting(Consumer<String> listener) {
+    waiting = listener;
+  }
+
+  @Override
+  public synchronized MeshStatus apply(EndpointTable table) {
+    if (closed) {
+      return status();
+    }
+    if (loops.stream().anyMatch(loop -> loop.io.inEventLoop())) {
+      throw new IllegalStateException(
+          "apply() was called from an event loop; call it from another thread");
+    }
+    closeAllBut(table);
+    forgetTasksNotIn(table);
+    for (var port : table.ports()) {
+      var listener = listeners.computeIfAbsent(port.key(), key -> open(port));
+      listener.serve(port, this::load);
+    }
+    // Waits for the evictions queued above.
+    settle(loops.stream().map(ProxyMesh::oneTurn).toList());
+    settle(
+        listeners.values().stream()
+            .filter(l -> l.failure() != null)
+            .map(PortListener::ensureBound)
+            .toList());
+    // From here on no port chooses a draining task.
+    markDraining(table);
+    return status();
+  }
+
+  @Override
+  public synchronized MeshStatus status() {
+    var listening = new HashSet<PortKey>();
+    var failed = new HashMap<PortKey, String>();
+    for (var listener : listeners.values()) {
+      var failure = listener.failure();
+      if (failure == null) {
+        listening.add(listener.key);
+      } else {
+        failed.put(listener.key, failure);
+      }
+    }
+    return new MeshStatus(listening, failed);
+  }
+
+  @Override
+  public synchronized MeshStats stats() {
+    return new MeshStats(
+        listeners.values().stream().map(l -> l.counters.snapshot(l.serviceId(), l.key)).toList());
+  }
+
+  @Override
+  public synchronized void close() {
+    if (closed) {
+      return;
+    }
+    closed = true;
+    closeAllBut(EndpointTable.EMPTY);
+    if (group != null) {
+      settle(loops.stream().map(ProxyMesh::release).toList());
+      group.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
+    }
+  }
+
+  synchronized boolean eventLoopsStarted() {
+    return group != null;
+  }
+
+  /// Allocated byte buffers: at most one for each event loop when no connection is open, and none
+  /// once closed.
+  synchronized long buffersInUse() {
+    return loops.stream().mapToLong(MeshLoop::buffersInUse).sum();
+  }
+
+  private void closeAllBut(EndpointTable table) {
+    var wanted = new HashSet<PortKey>();
+    table.ports().forEach(port -> wanted.add(port.key()));
+    var closing = new ArrayList<CompletableFuture<Void>>();
+    for (var listener : List.copyOf(listeners.values())) {
+      if (!wanted.contains(listener.key)) {
+        listeners.remove(listener.key);
+        closing.add(listener.close());
+        listener.pool.update(List.of(), this::load);
+      }
+    }
+    settle(closing);
+  }
+
+  private PortListener open(PublishedPort port) {
+    if (loops.isEmpty()) {
+      startLoops();
+    }
+    var loop = loops.get(turn++ % loops.size());
+    return port.protocol() == Protocol.PROTOCOL_UDP
+        ? new UdpListener(port, config, loop, descriptors)
+        : new TcpListener(
+            port, config, loop, loops, descriptors, service -> waiting.accept(service));
+  }
+
+  private void startLoops() {
+    var started =
+        new MultiThreadIoEventLoopGroup(
+            config.eventLoopThreads(),
+            new DefaultThreadFactory("skein-mesh", true),
+            transport.ioHandlerFactory());
+    var made = new ArrayList<MeshLoop>();
+    for (int i = 0; i < config.eventLoopThreads(); i++) {
+      made.add(
+          new MeshLoop(
+              started.next(), transport, nanoTime, config.tcp().connectTimeout().toNanos()));
+    }
+    group = started;
+    loops = List.copyOf(made);
+  }
+
+  private TaskLoad load(String taskId) {
+    return tasks.computeIfAbsent(taskId, id -> new TaskLoad(id, task -> drained.accept(task)));
+  }
+
+  private void forgetTasksNotIn(EndpointTable table) {
+    var present = new HashSet<String>();
+    table
+        .ports()
+        .forEach(port -> port.endpoints().forEach(endpoint -> present.add(endpoint.taskId())));
+    tasks.keySet().retainAll(present);
+  }
+
+  private void markDraining(EndpointTable table) {
+    var ready = new HashSet<String>();
+    for (var port : table.ports()) {
+      for (var endpoint : port.endpoints()) {
+        if (endpoint.ready()) {
+          ready.add(endpoint.taskId());
+        }
+      }
+    }
+    tasks.forEach((task, load) -> load.draining(!ready.contains(task)));
+  }
+
+  private static CompletableFuture<Void> oneTurn(MeshLoop loop) {
+    var done = new CompletableFuture<Void>();
+    loop.execute(() -> done.complete(null));
+    return done;
+  }
+
+  private static CompletableFuture<Void> release(MeshLoop loop) {
+    var done = new CompletableFuture<Void>();
+    loop.execute(
+        () -> {
+          loop.release();
+          done.complete(null);
+        });
+    return done;
+  }
+
+  private static void settle(List<CompletableFuture<Void>> steps) {
+    CompletableFuture.allOf(steps.toArray(CompletableFuture[]::new))
+        .completeOnTimeout(null, SETTLE_SECONDS_MAX, TimeUnit.SECONDS)
+        .join();
+  }
+}

@@ -1,0 +1,230 @@
+package dev.skein.ingress.proxy;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.socket.LocalAddresses;
+import dev.skein.ingress.socket.StreamServer;
+import dev.skein.ingress.socket.StreamSocket;
+import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.PortOptions;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// A published TCP port: accepts on one event loop and spreads connections over all of them in
+/// turn.
+final class TcpListener extends PortListener {
+  private static final int BACKLOG = 4_096;
+
+  /// Connections accepted before the event loop does other work.
+  private static final int ACCEPTS_PER_TURN = 64;
+
+  /// The pause after a failed accept; descriptors have usually run out.
+  private static final long ACCEPT_RETRY_MILLIS = 100;
+
+  /// The client's socket and the replica's. The second is reserved while the client waits for a
+  /// replica; otherwise it could wait in vain.
+  private static final int DESCRIPTORS_PER_CONNECTION = 2;
+
+  private final List<MeshLoop> loops;
+  private final Consumer<String> onWaiting;
+  /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
+  private final Set<Hold> held = ConcurrentHashMap.newKeySet();
+
+  /// Between two requests, HTTP clients have no replica either.
+  final Set<HttpRelay> httpClients = ConcurrentHashMap.newKeySet();
+
+  private final AtomicInteger idle = new AtomicInteger();
+  private @Nullable StreamServer server;
+  private int turn;
+  private boolean waiting;
+
+  /// @param onWaiting gets the service's id when a first client waits and no replica is ready
+  TcpListener(
+      PublishedPort port,
+      MeshConfig config,
+      MeshLoop acceptor,
+      List<MeshLoop> loops,
+      DescriptorBudget descriptors,
+      Consumer<String> onWaiting) {
+    super(port, config, acceptor, descriptors);
+    this.loops = loops;
+    this.onWaiting = onWaiting;
+  }
+
+  @Override
+  void bind() throws IOException {
+    try {
+      var opened =
+          loop.transport.listen(
+              config.everyAddress()
+                  ? new InetSocketAddress(key.port())
+                  : new InetSocketAddress(config.address(), key.port()),
+              BACKLOG);
+      server = opened;
+      descriptors.take(1);
+      opened.register(loop.io, this::accept);
+    } catch (IOException e) {
+      unbind();
+      throw new IOException(e.getMessage() + " (" + whereTaken() + ")", e);
+    } catch (RuntimeException e) {
+      unbind();
+      throw e;
+    }
+  }
+
+  /// Finds the addresses on which another program has the port; the kernel doesn't name them.
+  private String whereTaken() throws IOException {
+    var taken = config.everyAddress() ? LocalAddresses.taken(key.port()) : Set.of(config.address());
+    return taken.isEmpty()
+        ? "on one of this node's addresses"
+        : taken.stream().map(InetAddress::getHostAddress).sorted().collect(joining(", "));
+  }
+
+  @Override
+  void unbind() {
+    var open = server;
+    if (open != null) {
+      server = null;
+      descriptors.giveBack(1);
+      try {
+        open.dispose();
+      } catch (IOException e) {
+        warn("closing the listening socket failed", e);
+      }
+    }
+  }
+
+  @Override
+  void endHeld() {
+    held.forEach(Hold::retryNow);
+    httpClients.forEach(HttpRelay::closeIfIdle);
+  }
+
+  /// Counts a held client; false at the limit.
+  boolean tryHold(Hold hold) {
+    var count = counters.held.incrementAndGet();
+    if (count > config.tcp().heldPerPortMax()) {
+      counters.held.decrementAndGet();
+      return false;
+    }
+    held.add(hold);
+    if (count == 1 && pool.isEmpty()) {
+      onWaiting.accept(serviceId());
+    }
+    return true;
+  }
+
+  void endHold(Hold hold) {
+    held.remove(hold);
+    counters.held.decrementAndGet();
+  }
+
+  /// Counts an idle connection to a replica; false when it exceeds the port's share of descriptors.
+  boolean tryKeepIdle() {
+    if (!descriptors.tryTake(1, counters.open.get() * DESCRIPTORS_PER_CONNECTION + idle.get())) {
+      return false;
+    }
+    idle.incrementAndGet();
+    return true;
+  }
+
+  void endIdle() {
+    idle.decrementAndGet();
+    descriptors.giveBack(1);
+  }
+
+  /// Ends a connection that was admitted.
+  void ended() {
+    leave(DESCRIPTORS_PER_CONNECTION);
+  }
+
+  private void accept() {
+    for (int accepted = 0; accepted < ACCEPTS_PER_TURN; accepted++) {
+      var open = server;
+      if (open == null) {
+        return;
+      }
+      StreamSocket socket;
+      try {
+        socket = open.accept();
+      } catch (IOException e) {
+        warn("accepting failed, trying again in " + ACCEPT_RETRY_MILLIS + " ms", e);
+        acceptLater();
+        return;
+      }
+      if (socket == null) {
+        return;
+      }
+      accepted(socket);
+    }
+    // An edge-triggered socket does not announce the remaining connections again.
+    loop.execute(this::accept);
+  }
+
+  private void acceptLater() {
+    if (!waiting) {
+      waiting = true;
+      var _ = loop.io.schedule(this::acceptAgain, ACCEPT_RETRY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void acceptAgain() {
+    waiting = false;
+    accept();
+  }
+
+  private void accepted(StreamSocket socket) {
+    if (!admit(DESCRIPTORS_PER_CONNECTION, config.tcp().connectionsPerPortMax())) {
+      reset(socket);
+      return;
+    }
+    var target = loops.get(turn);
+    turn = turn + 1 == loops.size() ? 0 : turn + 1;
+    Runnable start;
+    try {
+      start = relay(socket, target);
+    } catch (IOException e) {
+      // The client has left already.
+      ended();
+      reset(socket);
+      return;
+    }
+    if (target == loop) {
+      start.run();
+    } else {
+      target.execute(start);
+    }
+  }
+
+  private Runnable relay(StreamSocket socket, MeshLoop target) throws IOException {
+    var options = options();
+    if (options.equals(PortOptions.getDefaultInstance())) {
+      // Saves the two system calls for the addresses.
+      return new TcpRelay(this, target, socket, null)::start;
+    }
+    var origin = new Origin(socket.remoteAddress(), socket.localAddress());
+    return options.getApp() == AppProtocol.APP_PROTOCOL_HTTP
+        ? new HttpRelay(this, target, socket.toChannel(), origin)::start
+        : new TcpRelay(this, target, socket, origin)::start;
+  }
+
+  private void reset(StreamSocket socket) {
+    try {
+      socket.resetOnClose();
+      // Closes at once: there was no event yet, and descriptors are scarce.
+      socket.dispose();
+    } catch (IOException e) {
+      warn("resetting a connection failed", e);
+    }
+  }
+}

@@ -1,0 +1,442 @@
+package dev.skein.ingress.proxy;
+
+import dev.skein.ingress.balance.Replica;
+import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.socket.StreamSocket;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/// One client connection: finds a replica that answers, then carries bytes both ways.
+///
+/// A client is not read until it has a replica: its early bytes stay in the kernel, bounded by the
+/// socket's receive window, and cost the mesh nothing. One event loop has both sockets, and its
+/// thread owns all state here. Any thread may call [#evict].
+final class TcpRelay implements Session {
+  /// How often the connection of a removed replica is checked, because its last bytes may still be
+  /// arriving. It is reset when it has neither an end nor pending bytes; otherwise a slow client
+  /// has 30 s.
+  static final long LAST_BYTES_NANOS = 500_000_000;
+
+  static final int LAST_BYTES_TURNS_MAX = 60;
+
+  /// Reads of one side before other connections get their turn.
+  private static final int READS_PER_TURN = 4;
+
+  private enum State {
+    CONNECTING,
+    HELD,
+    RELAYING,
+    CLOSED
+  }
+
+  final MeshLoop loop;
+
+  // The links of ConnectDeadlines, used while connecting.
+  long deadlineNanos;
+  @Nullable TcpRelay earlier;
+  @Nullable TcpRelay later;
+
+  private final TcpListener listener;
+  private final RelaySide client;
+  private final @Nullable Origin origin;
+  private final Hold hold;
+  private @Nullable RelaySide server;
+  private @Nullable Replica replica;
+  private State state = State.HELD;
+  private List<Replica> tried = List.of();
+  private boolean leaving;
+
+  TcpRelay(TcpListener listener, MeshLoop loop, StreamSocket socket, @Nullable Origin origin) {
+    this.origin = origin;
+    this.hold = new Hold(listener, loop, this::retry);
+    this.listener = listener;
+    this.loop = loop;
+    this.client = new RelaySide(this, socket, listener.counters.bytesFromClients);
+  }
+
+  /// Starts on the relay's event loop.
+  void start() {
+    try {
+      client.socket.register(loop.io, client);
+    } catch (IOException e) {
+      close(true);
+      return;
+    }
+    connectRound();
+  }
+
+  @Override
+  public @Nullable InetAddress affinity() {
+    return origin == null ? null : listener.affinity(origin.client());
+  }
+
+  @Override
+  public void evict(Replica gone) {
+    loop.execute(
+        () -> {
+          if (replica != gone) {
+            return;
+          }
+          if (state == State.CONNECTING) {
+            loop.deadlines.remove(this);
+            dropAttempt();
+            connectRound();
+          } else {
+            leaving = true;
+            loop.leaving.add(this);
+            awaitLastBytes(1);
+          }
+        });
+  }
+
+  /// A replica that stopped in order has answered and closed its connections; the client still gets
+  /// all its bytes. A crashed one sends nothing more.
+  private void awaitLastBytes(int turn) {
+    var _ =
+        loop.io.schedule(
+            () -> {
+              var side = server;
+              if (state != State.RELAYING || side == null) {
+                return;
+              }
+              boolean spoke = side.ended || side.hangup || client.pending != null;
+              if (spoke && turn < LAST_BYTES_TURNS_MAX) {
+                awaitLastBytes(turn + 1);
+              } else {
+                close(true);
+              }
+            },
+            LAST_BYTES_NANOS,
+            TimeUnit.NANOSECONDS);
+  }
+
+  /// Resets the connection because the mesh closes.
+  void reset() {
+    close(true);
+  }
+
+  void ready(RelaySide side, boolean writable, boolean broken) {
+    switch (state) {
+      case CONNECTING -> {
+        if (side == server) {
+          if (writable) {
+            finishConnect(side);
+          }
+        } else if (broken) {
+          close(true);
+        }
+      }
+      case HELD -> {
+        if (broken) {
+          close(true);
+        }
+      }
+      case RELAYING -> relayReady(side, other(side), writable);
+      case CLOSED -> {
+        // Late events.
+      }
+    }
+  }
+
+  void failed(RuntimeException bug) {
+    listener.failed("a connection was reset because handling it failed", bug);
+    close(true);
+  }
+
+  void connectTimedOut() {
+    attemptFailed();
+    connectRound();
+  }
+
+  private void connectRound() {
+    while (tried.size() < Hold.TRIES_PER_ROUND_MAX && !listener.isClosed()) {
+      var next = listener.pool.acquire(this, loop.nanoTime.getAsLong(), tried);
+      if (next == null) {
+        break;
+      }
+      replica = next;
+      if (connect(next)) {
+        return;
+      }
+    }
+    hold();
+  }
+
+  /// Returns whether the round is over: an attempt is under way, has succeeded, or can't be made
+  /// now.
+  private boolean connect(Replica target) {
+    RelaySide side;
+    try {
+      side =
+          new RelaySide(
+              this,
+              loop.transport.stream(target.address.getAddress()),
+              listener.counters.bytesToClients);
+    } catch (IOException | RuntimeException e) {
+      // Probably out of descriptors: no replica is to blame, and none can be reached now.
+      listener.warn("no socket for a connection to " + target, e);
+      dropAttempt();
+      hold();
+      return true;
+    }
+    server = side;
+    try {
+      boolean connected = side.socket.connect(target.address);
+      side.socket.interest(!connected, false, false);
+      side.socket.register(loop.io, side);
+      if (connected) {
+        relay(target, side);
+      } else {
+        state = State.CONNECTING;
+        loop.deadlines.add(this);
+      }
+      return true;
+    } catch (IOException e) {
+      attemptFailed();
+      return false;
+    }
+  }
+
+  private void finishConnect(RelaySide side) {
+    try {
+      if (!side.socket.finishConnect()) {
+        return;
+      }
+    } catch (IOException e) {
+      loop.deadlines.remove(this);
+      attemptFailed();
+      connectRound();
+      return;
+    }
+    loop.deadlines.remove(this);
+    var target = replica;
+    if (target != null) {
+      relay(target, side);
+    }
+  }
+
+  private void attemptFailed() {
+    var failed = replica;
+    if (failed != null) {
+      listener.counters.retries.increment();
+      listener.pool.failed(failed, loop.nanoTime.getAsLong());
+      tried = append(tried, failed);
+    }
+    dropAttempt();
+  }
+
+  private void dropAttempt() {
+    var dropped = replica;
+    if (dropped != null) {
+      replica = null;
+      listener.pool.release(dropped, this);
+    }
+    if (server != null) {
+      server.close(true);
+      server = null;
+    }
+    state = State.HELD;
+  }
+
+  private void hold() {
+    state = State.HELD;
+    if (!hold.retryLater()) {
+      close(true);
+    }
+  }
+
+  private void retry() {
+    if (state == State.HELD) {
+      tried = List.of();
+      connectRound();
+    }
+  }
+
+  private void relay(Replica target, RelaySide side) {
+    state = State.RELAYING;
+    tried = List.of();
+    listener.pool.succeeded(target);
+    hold.end();
+    if (origin != null) {
+      try {
+        side.write(
+            origin.writeHeader(listener.options().getProxyProtocol(), loop.scratch()), client);
+      } catch (IOException e) {
+        close(true);
+        return;
+      }
+    }
+    if (client.readable) {
+      pump(client, side);
+    }
+    if (state == State.RELAYING && side.readable) {
+      pump(side, client);
+    }
+    updateInterest();
+  }
+
+  private void relayReady(RelaySide side, @Nullable RelaySide peer, boolean writable) {
+    if (peer == null) {
+      return;
+    }
+    if (writable && side.pending != null) {
+      flush(side, peer);
+    }
+    if (state == State.RELAYING && side.readable) {
+      pump(side, peer);
+    }
+    updateInterest();
+  }
+
+  /// Writes the pending bytes of `to`, then reads on from the other side.
+  private void flush(RelaySide to, RelaySide from) {
+    try {
+      if (!to.writePending()) {
+        return;
+      }
+    } catch (IOException e) {
+      lastWords(to, from);
+      return;
+    }
+    if (from.ended) {
+      finish(to, from);
+    } else if (from.readable) {
+      pump(from, to);
+    }
+  }
+
+  private void pump(RelaySide from, RelaySide to) {
+    if (from.resuming) {
+      return;
+    }
+    for (int reads = 0; from.readable && to.pending == null; reads++) {
+      if (reads == READS_PER_TURN) {
+        // An edge-triggered socket does not announce the remaining bytes again.
+        from.resuming = true;
+        loop.execute(() -> resume(from, to));
+        return;
+      }
+      var bytes = loop.scratch();
+      int asked = from.readMax;
+      int count;
+      try {
+        count = from.socket.read(bytes, asked);
+      } catch (IOException e) {
+        close(true);
+        return;
+      }
+      if (count < 0) {
+        from.readable = false;
+        from.ended = true;
+        finish(to, from);
+        return;
+      }
+      // A short read has emptied the socket, and new bytes bring an event. Only an end that was
+      // announced with these bytes brings none.
+      from.readable = count > 0 && (count == asked || from.hangup);
+      if (count > 0) {
+        from.bytesRead.add(count);
+        try {
+          to.write(bytes, from);
+        } catch (IOException e) {
+          lastWords(to, from);
+          return;
+        }
+      }
+    }
+  }
+
+  private void resume(RelaySide from, RelaySide to) {
+    from.resuming = false;
+    if (state == State.RELAYING) {
+      pump(from, to);
+      updateInterest();
+    }
+  }
+
+  /// Delivers the last answer of `to`, which takes no more bytes: it may have answered before it
+  /// had read the whole request.
+  private void lastWords(RelaySide to, RelaySide from) {
+    boolean spoken = false;
+    try {
+      if (from.pending == null && !to.ended) {
+        var bytes = loop.scratch();
+        if (to.socket.read(bytes, to.readMax) > 0) {
+          to.bytesRead.add(bytes.readableBytes());
+          from.socket.write(bytes);
+          spoken = true;
+        }
+      }
+    } catch (IOException e) {
+      // No answer was left.
+      close(true);
+      return;
+    }
+    // A reset would overtake the answer.
+    close(!spoken);
+  }
+
+  /// Passes the end of `from` on to `to`.
+  private void finish(RelaySide to, RelaySide from) {
+    if (to.pending != null || to.finished) {
+      return;
+    }
+    to.finished = true;
+    if (from.finished) {
+      close(false);
+      return;
+    }
+    try {
+      to.socket.shutdownOutput();
+    } catch (IOException e) {
+      close(true);
+    }
+  }
+
+  private void updateInterest() {
+    var peer = server;
+    if (state == State.RELAYING && peer != null) {
+      client.socket.interest(false, !client.ended && peer.pending == null, client.pending != null);
+      peer.socket.interest(false, !peer.ended && client.pending == null, peer.pending != null);
+    }
+  }
+
+  private void close(boolean reset) {
+    if (state == State.CLOSED) {
+      return;
+    }
+    if (state == State.CONNECTING) {
+      loop.deadlines.remove(this);
+    }
+    state = State.CLOSED;
+    if (leaving) {
+      loop.leaving.remove(this);
+    }
+    hold.end();
+    client.close(reset);
+    if (server != null) {
+      server.close(reset);
+      server = null;
+    }
+    var released = replica;
+    if (released != null) {
+      replica = null;
+      listener.pool.release(released, this);
+    }
+    listener.ended();
+  }
+
+  private @Nullable RelaySide other(RelaySide side) {
+    return side == client ? server : client;
+  }
+
+  private static List<Replica> append(List<Replica> list, Replica replica) {
+    var longer = new ArrayList<>(list);
+    longer.add(replica);
+    return longer;
+  }
+}

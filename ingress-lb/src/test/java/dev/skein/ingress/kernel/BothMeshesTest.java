@@ -1,0 +1,213 @@
+package dev.skein.ingress.kernel;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+/// What the proxy and the kernel do alike, between network namespaces. Needs root.
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.ingress.Await;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.balance.Affinity;
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.ProxyProtocol;
+import dev.skein.proto.v1.SessionAffinity;
+import dev.skein.proto.v1.TrafficPolicy;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.SocketException;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@ParameterizedClass(name = "kernel={0}")
+@ValueSource(booleans = {true, false})
+class BothMeshesTest {
+  @Parameter boolean kernel;
+  private Site site;
+  private Endpoint near;
+  private Endpoint far;
+
+  @BeforeEach
+  void build(@TempDir Path directory) throws IOException {
+    site = new Site(directory, kernel);
+    near = site.first.task("near");
+    far = site.second.task("far");
+    site.publish(near, far);
+  }
+
+  @AfterEach
+  void remove() throws IOException {
+    site.close();
+  }
+
+  @Test
+  void aDrainEndsWithTheLastConnectionWhoseBytesAreCounted() throws Exception {
+    site.apply(far);
+    try (var client = site.first.connect()) {
+      assertThat(client.line()).startsWith("far");
+      site.apply(near, far.draining());
+      assertThat(site.first.ask()).startsWith("near");
+      var text = "x".repeat(1_000_000);
+      var echo = Site.background(() -> client.socket.getInputStream().readNBytes(text.length()));
+      client.send(text);
+      assertThat(echo.get()).isEqualTo(text.getBytes(US_ASCII));
+      Await.until(
+          "the traffic is counted",
+          () -> {
+            var stats = site.first.stats();
+            return stats.open() == 1
+                && stats.total() == 2
+                && Math.min(stats.bytesToClients(), stats.bytesFromClients()) >= text.length();
+          });
+      Await.until("the idle node lets go", () -> site.second.drained.contains("far"));
+      assertThat(site.first.drained).isEmpty();
+    }
+    Await.until("the drain ends", () -> site.first.drained.contains("far"));
+  }
+
+  @Test
+  void replicasAreReplacedUnderLoadWithoutAFailedRequest() throws Exception {
+    var stop = new AtomicBoolean();
+    var answers = new AtomicInteger();
+    var loads =
+        Stream.of(site.first, site.second)
+            .map(
+                node ->
+                    Site.background(
+                        () -> {
+                          while (!stop.get()) {
+                            assertThat(node.ask()).matches("(near|far) .*");
+                            answers.incrementAndGet();
+                          }
+                          return node;
+                        }))
+            .toList();
+    try {
+      for (var old : List.of(near, far)) {
+        var next = old.equals(near) ? far : near;
+        site.apply(next, old.draining());
+        Await.until(
+            "both let go",
+            () ->
+                site.first.drained.contains(old.taskId())
+                    && site.second.drained.contains(old.taskId()));
+        site.apply(next);
+        int before = answers.get();
+        Await.until(
+            "answers go on", () -> answers.get() > before + 50 || loads.getFirst().isDone());
+      }
+    } finally {
+      stop.set(true);
+    }
+    for (var load : loads) {
+      load.get();
+    }
+  }
+
+  @Test
+  void eachOfAThousandChangesHoldsForTheNextClient() throws IOException {
+    for (int i = 0; i < 1_000; i++) {
+      var ready = i % 2 == 0 ? near : far;
+      site.first.mesh.apply(
+          Site.table(
+              PortOptions.getDefaultInstance(), ready, (i % 2 == 0 ? far : near).draining()));
+      assertThat(site.first.ask()).startsWith(ready.taskId());
+    }
+  }
+
+  @Test
+  void aUdpClientLeavesARemovedReplicaAndItsSilenceEndsADrain() throws IOException {
+    try (var socket = site.outside.call(() -> new DatagramSocket(0))) {
+      socket.connect(site.first.address, Site.PORT);
+      socket.setSoTimeout(1_000);
+      site.apply(far);
+      Await.until(
+          "an answer", () -> ask(socket).equals("far " + (kernel ? Site.CLIENT : "10.9.0.1")));
+      site.apply(near);
+      Await.until("the client has moved", () -> ask(socket).startsWith("near"));
+      site.apply(near.draining(), far);
+      Await.until("the drain ends", () -> site.first.drained.contains("near"));
+      Await.until("the client has moved back", () -> ask(socket).startsWith("far"));
+    }
+  }
+
+  private static String ask(DatagramSocket socket) {
+    try {
+      socket.send(new DatagramPacket(new byte[1], 1));
+      var answer = new DatagramPacket(new byte[100], 100);
+      socket.receive(answer);
+      return new String(answer.getData(), 0, answer.getLength(), US_ASCII);
+    } catch (IOException e) {
+      return e.toString();
+    }
+  }
+
+  @Test
+  void policyAndAffinityChooseTheReplica() throws IOException {
+    site.apply(PortOptions.newBuilder().setPolicy(TrafficPolicy.TRAFFIC_POLICY_LOCAL), near, far);
+    for (int i = 0; i < 4; i++) {
+      assertThat(site.first.ask()).startsWith("near");
+      assertThat(site.second.ask()).startsWith("far");
+    }
+    site.apply(
+        PortOptions.newBuilder().setAffinity(SessionAffinity.SESSION_AFFINITY_CLIENT), near, far);
+    var chosen = new HashSet<String>();
+    for (int last = 200; last < 208; last++) {
+      var client = "10.9.0." + last;
+      site.outside.ip(List.of("address add " + client + "/24 dev switch"));
+      var task = Collections.max(List.of(near, far), Affinity.order(last)).taskId();
+      chosen.add(task);
+      for (var node : List.of(site.first, site.first, site.second)) {
+        assertThat(node.askFrom(site.outside, client))
+            .startsWith(kernel ? task + " " + client : task);
+      }
+    }
+    assertThat(chosen).hasSize(2);
+  }
+
+  @Test
+  void aClientWaitsWhileTheOnlyReplicaRefusesOrThereIsNone() throws Exception {
+    site.apply(new Endpoint("dead", far.host(), 29_999, Endpoint.State.READY, far.inside()));
+    var refused = Site.background(site.first::ask);
+    Await.until("it waits", () -> site.first.stats().held() == 1);
+    site.apply(near);
+    assertThat(refused.get()).startsWith("near");
+
+    var wanted = new CompletableFuture<String>();
+    site.first.mesh.onWaiting(wanted::complete);
+    site.apply();
+    var early = Site.background(site.first::ask);
+    assertThat(wanted.get(60, TimeUnit.SECONDS)).isEqualTo("web");
+    site.apply(far);
+    assertThat(early.get()).startsWith("far");
+  }
+
+  @Test
+  void theProxyProtocolAndALimitApply() throws IOException {
+    site.apply(
+        PortOptions.newBuilder()
+            .setProxyProtocol(ProxyProtocol.PROXY_PROTOCOL_V1)
+            .setMaxConnections(1),
+        far);
+    try (var client = site.first.connect()) {
+      assertThat(client.line()).startsWith("far");
+      assertThat(client.line())
+          .isEqualTo("PROXY TCP4 %s 10.9.0.1 %d 8080\r", Site.CLIENT, client.socket.getLocalPort());
+      assertThatThrownBy(site.first::ask).isInstanceOf(SocketException.class);
+    }
+  }
+}

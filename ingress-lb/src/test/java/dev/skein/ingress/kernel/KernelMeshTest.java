@@ -1,0 +1,144 @@
+package dev.skein.ingress.kernel;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+
+import dev.skein.ingress.Await;
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.EndpointTable;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+/// What only the kernel's mesh does, between network namespaces. Needs root.
+import java.net.Socket;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class KernelMeshTest {
+  private Site site;
+  private Endpoint near;
+  private Endpoint far;
+
+  @BeforeEach
+  void build(@TempDir Path directory) throws IOException {
+    site = new Site(directory, true);
+    near = site.first.task("near");
+    far = site.second.task("far");
+    site.publish(near, far);
+  }
+
+  @AfterEach
+  void remove() throws IOException {
+    site.close();
+  }
+
+  private void bothTasksSeeTheClient() throws IOException {
+    for (var node : List.of(site.first, site.second)) {
+      assertThat(List.of(node.ask(), node.ask()))
+          .containsExactlyInAnyOrder("near " + Site.CLIENT, "far " + Site.CLIENT);
+    }
+  }
+
+  @Test
+  void nodesAreServedFromEachOfTheirAddresses() throws IOException {
+    site.apply(far);
+    Await.until(
+        "the address is known",
+        () -> site.first.run("nft", "list set ip skein_mesh node_addresses").contains("10.9.0.12"));
+    assertThat(site.first.askFrom(site.first.host, "10.9.0.1")).startsWith("far");
+    assertThat(site.first.askFrom(site.second.host, "10.9.0.2")).startsWith("far");
+    assertThat(site.first.askFrom(site.second.host, "10.9.0.12")).startsWith("far");
+  }
+
+  @Test
+  void oneClientPortReachesOneTaskThroughTwoNodes() throws IOException {
+    site.apply(far);
+    try (var one = fromOnePort(site.first);
+        var other = fromOnePort(site.second)) {
+      assertThat(List.of(one.getInputStream().read(), other.getInputStream().read()))
+          .containsOnly((int) 'f');
+    }
+  }
+
+  private Socket fromOnePort(Site.Node node) throws IOException {
+    return site.outside.call(
+        () -> {
+          var socket = new Socket();
+          socket.setReuseAddress(true);
+          socket.setSoTimeout(60_000);
+          socket.bind(new InetSocketAddress(Site.CLIENT, 5_000));
+          socket.connect(new InetSocketAddress(node.address, Site.PORT), 60_000);
+          return socket;
+        });
+  }
+
+  @Test
+  void clientsAreServedWhileTheDaemonRestarts() throws IOException {
+    site.apply(far);
+    try (var client = site.first.connect()) {
+      assertThat(client.line()).startsWith("far");
+      site.apply(near, far);
+      site.first.mesh.close();
+      site.second.mesh.close();
+      bothTasksSeeTheClient();
+      site.first.mesh = site.first.start();
+      site.second.mesh = site.second.start();
+      site.publish(near, far);
+      client.send("still here\n");
+      assertThat(client.line()).isEqualTo("still here");
+    }
+  }
+
+  @Test
+  void aFlushedTableAndARemovedLinkAreRestored() throws IOException {
+    site.first.run("nft", "flush table ip skein_mesh");
+    assertThat(site.first.ask()).matches("(near|far) .*");
+    site.second.run("ip", "link", "delete", "skmesh");
+    Await.until(
+        "the link is back",
+        () ->
+            site.second.run("bridge", "fdb").contains("dst 10.9.0.1")
+                && site.second
+                    .run("cat", "/proc/sys/net/ipv4/conf/skmesh/rp_filter")
+                    .startsWith("2"));
+    for (var node : List.of(site.first, site.second)) {
+      for (var task : List.of("near ", "far ")) {
+        Await.until(
+            "the task sees the client",
+            () -> assertDoesNotThrow(node::ask).equals(task + Site.CLIENT));
+      }
+    }
+  }
+
+  @Test
+  void anIntactTableIsLeftAlone() throws IOException {
+    var handle = site.first.run("nft", "--json", "list tables");
+    bothTasksSeeTheClient();
+    Await.until("the table was read", () -> site.first.stats().total() == 2);
+    site.apply(near);
+    assertThat(site.first.run("nft", "--json", "list tables")).isEqualTo(handle);
+  }
+
+  @Test
+  void theProxyTakesOverWhenAFirewallClosesTheTunnel() throws IOException {
+    site.apply(far);
+    site.second.host.nft(
+        "table ip wall { chain input { type filter hook input priority 0; udp dport 4789 drop; };"
+            + " }");
+    assertThat(site.first.ask()).isEqualTo("far 10.9.0.1");
+  }
+
+  @Test
+  void anEmptyTableRemovesAllThatAnEarlierDaemonLeft() throws IOException {
+    site.first.mesh.close();
+    site.first.start().apply(EndpointTable.EMPTY);
+    assertThat(site.first.run("nft", "list ruleset"))
+        .contains("table ip other")
+        .doesNotContain("mesh");
+    assertThat(site.first.host.ip(List.of("link", "rule", "route show table all")))
+        .doesNotContain("skmesh", "fwmark");
+  }
+}

@@ -1,8 +1,9 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.bench.RealTime;
+import dev.skein.overlay.kernel.Namespace;
+import java.io.Closeable;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.ServerSocketChannel;
@@ -10,24 +11,23 @@ import java.nio.channels.SocketChannel;
 
 /// Sends bytes to every client as fast as it reads them, and measures the rate.
 @RealTime
-final class BulkSource implements AutoCloseable {
+final class BulkSource implements Closeable {
   private static final int CHUNK_BYTES = 256 * 1024;
 
-  final int port;
   private final ServerSocketChannel server;
 
-  BulkSource() throws IOException {
-    server = ServerSocketChannel.open();
-    server.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));
-    port = server.socket().getLocalPort();
+  BulkSource(Namespace host, int port) throws IOException {
+    server = host.call(ServerSocketChannel::open);
+    server.bind(new InetSocketAddress(port));
+
     Thread.ofPlatform().daemon().start(this::serve);
   }
 
-  /// Megabytes a second over one connection to `port` during `seconds`.
-  static double megabytesPerSecond(int port, int seconds) throws IOException {
+  /// Megabytes a second over one connection during `seconds`.
+  static double megabytesPerSecond(Namespace from, InetSocketAddress to, int seconds)
+      throws IOException {
     var buffer = ByteBuffer.allocateDirect(CHUNK_BYTES);
-    try (var channel =
-        SocketChannel.open(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), port))) {
+    try (var channel = from.call(() -> SocketChannel.open(to))) {
       long start = System.nanoTime();
       long end = start + seconds * 1_000_000_000L;
       long bytes = 0;

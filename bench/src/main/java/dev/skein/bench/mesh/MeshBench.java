@@ -1,68 +1,59 @@
 package dev.skein.bench.mesh;
 
+import dev.skein.bench.Figures;
 import dev.skein.bench.RealTime;
+import dev.skein.bench.mesh.Testbed.Route;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.IngressMesh;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.function.IntFunction;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
-/// Compares a direct connection, the mesh and HAProxy in TCP mode: each a process of one thread, in
-/// turn within each round, so that a noisy host disturbs all alike. Prints medians, ratios, and the
-/// proxy's processor time for each operation. Needs Debian's `haproxy` and `wrk`.
+/// Compares the kernel's mesh, the proxy, HAProxy in TCP mode and nginx's stream module with a
+/// direct connection. They take turns within each round, so that a noisy host disturbs all alike.
+/// Then times the change of one endpoint. Needs root and Debian's `conntrack`, `haproxy`, `nginx`,
+/// `libnginx-mod-stream` and `wrk`.
 ///
-/// Arguments: rounds (7) and seconds for each measurement (3).
+/// Arguments: rounds (7), seconds for each measurement (3), services of ten replicas (1,000).
 @RealTime
 public final class MeshBench {
-  private enum Route {
-    DIRECT,
-    MESH,
-    HAPROXY
-  }
-
   private enum Load {
-    KEEP_ALIVE(null, "/"),
-    CONNECTION_PER_REQUEST("Connection: close", "/"),
-    KILOBYTES_64(null, "/64k"),
-    BULK(null, "");
-
-    final @Nullable String header;
-    final String path;
-
-    Load(@Nullable String header, String path) {
-      this.header = header;
-      this.path = path;
-    }
+    KEEP_ALIVE,
+    CONNECTION_PER_REQUEST,
+    KILOBYTES_64,
+    BULK
   }
 
   /// One measurement.
   ///
   /// @param rate requests, or megabytes for bulk, a second
-  /// @param cpuMicros the proxy's processor time for each
-  private record Sample(double rate, double cpuMicros) {}
+  /// @param p99Micros 0 for bulk
+  /// @param cpuMicros the whole machine's processor time for each: the kernel's path has no process
+  private record Sample(double rate, double p99Micros, double cpuMicros) {}
 
-  /// Until the mesh's code is compiled, its processor time is mostly the compiler's.
-  private static final int WARM_UP_ROUNDS = 3;
+  private static final int WARM_UP_ROUNDS = 2;
+  private static final int REPLICAS = 10;
+  private static final int CHANGES = 200;
 
-  private static final Pattern RATE = Pattern.compile("Requests/sec:\\s+([0-9.]+)");
+  /// `USER_HZ` is 100 for `/proc`.
+  private static final double MICROS_PER_TICK = 10_000;
+
+  private static final Pattern RESULT =
+      Pattern.compile("(?s) 99%\\s+([0-9.]+)(us|ms|s).*Requests/sec:\\s+([0-9.]+)");
   private static final Pattern ERRORS = Pattern.compile("Socket errors:.*|Non-2xx.*");
 
-  private final int seconds;
-  private final int httpPort = freePort();
-  private final Map<Route, Integer> http = new EnumMap<>(Route.class);
-  private final Map<Route, Integer> bulk = new EnumMap<>(Route.class);
-
-  private MeshBench(int seconds) throws IOException {
-    this.seconds = seconds;
-  }
+  private MeshBench() {}
 
   /// Runs the comparison.
   ///
@@ -70,210 +61,131 @@ public final class MeshBench {
   public static void main(String[] args) throws IOException, InterruptedException {
     int rounds = args.length > 0 ? Integer.parseInt(args[0]) : 7;
     int seconds = args.length > 1 ? Integer.parseInt(args[1]) : 3;
-    new MeshBench(seconds).run(rounds);
-  }
-
-  private void run(int rounds) throws IOException, InterruptedException {
-    var directory = Files.createTempDirectory("mesh-bench");
-    try (var source = new BulkSource()) {
-      http.put(Route.DIRECT, httpPort);
-      bulk.put(Route.DIRECT, source.port);
-      for (var proxy : List.of(Route.MESH, Route.HAPROXY)) {
-        http.put(proxy, freePort());
-        bulk.put(proxy, freePort());
-      }
-      try (var backend =
-              ProxyProcess.start(haproxy(directory, "backend", backend(directory)), httpPort);
-          var mesh = ProxyProcess.start(mesh(), value(http, Route.MESH));
-          var haproxy =
-              ProxyProcess.start(
-                  haproxy(directory, "proxy", proxy()), value(http, Route.HAPROXY))) {
-        measure(rounds, Map.of(Route.DIRECT, backend, Route.MESH, mesh, Route.HAPROXY, haproxy));
-      }
-    } finally {
-      try (var files = Files.list(directory)) {
-        for (var file : files.toList()) {
-          Files.delete(file);
+    int services = args.length > 2 ? Integer.parseInt(args[2]) : 1_000;
+    Figures.machine();
+    try (var testbed = new Testbed()) {
+      var mesh = testbed.start();
+      if (rounds > 0) {
+        for (var load : Load.values()) {
+          compare(testbed.client, load, rounds, seconds);
         }
       }
-      Files.delete(directory);
+      change(mesh, services);
     }
   }
 
-  private void measure(int rounds, Map<Route, ProxyProcess> processes)
-      throws IOException, InterruptedException {
-    for (var load : Load.values()) {
-      var samples = new EnumMap<Route, List<Sample>>(Route.class);
-      // The first rounds warm up, and are not counted.
-      for (int round = -WARM_UP_ROUNDS; round < rounds; round++) {
-        for (var path : Route.values()) {
-          var process = processes.get(path);
-          if (process == null) {
-            throw new IllegalStateException("no process for " + path);
-          }
-          var sample = sample(load, path, process);
-          if (round >= 0) {
-            samples.computeIfAbsent(path, key -> new ArrayList<>()).add(sample);
-          }
-        }
-      }
-      report(load, samples);
-    }
-  }
-
-  private Sample sample(Load load, Route path, ProxyProcess process)
-      throws IOException, InterruptedException {
-    double cpuBefore = process.cpuSeconds();
-    double rate =
-        load == Load.BULK
-            ? BulkSource.megabytesPerSecond(value(bulk, path), seconds)
-            : wrk(load, value(http, path));
-    return new Sample(rate, (process.cpuSeconds() - cpuBefore) * 1e6 / (rate * seconds));
-  }
-
-  private static <T> T value(Map<Route, T> map, Route route) {
-    var value = map.get(route);
-    if (value == null) {
-      throw new IllegalStateException("nothing is known for " + route);
-    }
-    return value;
-  }
-
-  private double wrk(Load load, int port) throws IOException, InterruptedException {
-    var command = new ArrayList<>(List.of("wrk", "-t1", "-c32", "-d" + seconds + "s"));
-    if (load.header != null) {
-      command.addAll(List.of("-H", load.header));
-    }
-    command.add("http://127.0.0.1:" + port + load.path);
-    var process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    process.waitFor();
-    var errors = ERRORS.matcher(output);
-    if (errors.find()) {
-      System.out.println(load + " on port " + port + ": " + errors.group());
-    }
-    var rate = RATE.matcher(output);
-    if (!rate.find()) {
-      throw new IOException("wrk gave no rate; install it with: apt-get install wrk\n" + output);
-    }
-    return Double.parseDouble(rate.group(1));
-  }
-
-  private static void report(Load load, Map<Route, List<Sample>> samples) {
-    var rates = new LinkedHashMap<Route, Double>();
-    var cpus = new LinkedHashMap<Route, Double>();
-    samples.forEach(
-        (path, list) -> {
-          rates.put(path, median(list.stream().mapToDouble(Sample::rate).toArray()));
-          cpus.put(path, median(list.stream().mapToDouble(Sample::cpuMicros).toArray()));
-        });
-    double[] toHaproxy = ratios(samples, Route.HAPROXY);
-    double[] toDirect = ratios(samples, Route.DIRECT);
-    System.out.printf(
-        "%-24s direct %8.0f  mesh %8.0f  haproxy %8.0f /s | mesh/haproxy %.2f (%.2f-%.2f)"
-            + "  mesh/direct %.2f | cpu us: mesh %.1f haproxy %.1f%n",
-        load,
-        value(rates, Route.DIRECT),
-        value(rates, Route.MESH),
-        value(rates, Route.HAPROXY),
-        median(toHaproxy),
-        toHaproxy[0],
-        toHaproxy[toHaproxy.length - 1],
-        median(toDirect),
-        value(cpus, Route.MESH),
-        value(cpus, Route.HAPROXY));
-  }
-
-  /// The ratio of the mesh's rate to the other's in each round, sorted.
-  private static double[] ratios(Map<Route, List<Sample>> samples, Route other) {
-    var mesh = samples.getOrDefault(Route.MESH, List.of());
-    var others = samples.getOrDefault(other, List.of());
-    var ratios = new double[mesh.size()];
-    for (int i = 0; i < ratios.length; i++) {
-      ratios[i] = mesh.get(i).rate() / others.get(i).rate();
-    }
-    java.util.Arrays.sort(ratios);
-    return ratios;
-  }
-
-  private static double median(double[] values) {
-    var sorted = values.clone();
-    java.util.Arrays.sort(sorted);
-    return sorted[sorted.length / 2];
-  }
-
-  private List<String> mesh() {
-    return List.of(
-        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-        "-XX:+UseSerialGC",
-        "-Xmx64m",
-        "-XX:+UseCompactObjectHeaders",
-        "--enable-native-access=ALL-UNNAMED",
-        "--sun-misc-unsafe-memory-access=allow",
-        "-cp",
-        System.getProperty("java.class.path"),
-        MeshProxyMain.class.getName(),
-        "127.0.0.1",
-        System.getProperty("mesh.transport", "epoll"),
-        value(http, Route.MESH) + "=" + httpPort,
-        value(bulk, Route.MESH) + "=" + value(bulk, Route.DIRECT));
-  }
-
-  private static List<String> haproxy(Path directory, String name, String config)
+  private static void compare(Namespace client, Load load, int rounds, int seconds)
       throws IOException {
-    var file = directory.resolve(name + ".cfg");
-    Files.writeString(file, config);
-    return List.of("haproxy", "-db", "-f", file.toString());
-  }
-
-  private String proxy() {
-    return """
-    global
-      nbthread 1
-      maxconn 4000
-    defaults
-      mode tcp
-      timeout connect 5s
-      timeout client 60s
-      timeout server 60s
-    listen http
-      bind 127.0.0.1:%d
-      server s 127.0.0.1:%d
-    listen bulk
-      bind 127.0.0.1:%d
-      server s 127.0.0.1:%d
-    """
-        .formatted(
-            value(http, Route.HAPROXY),
-            httpPort,
-            value(bulk, Route.HAPROXY),
-            value(bulk, Route.DIRECT));
-  }
-
-  private String backend(Path directory) throws IOException {
-    var large = directory.resolve("64k");
-    Files.write(large, new byte[64 * 1024]);
-    return """
-    global
-      nbthread 1
-      maxconn 4000
-      tune.bufsize 131072
-    defaults
-      mode http
-      timeout connect 5s
-      timeout client 60s
-      timeout server 60s
-    frontend http
-      bind 127.0.0.1:%d
-      http-request return status 200 content-type application/octet-stream file %s if { path /64k }
-      http-request return status 200 content-type text/plain string "hello"
-    """
-        .formatted(httpPort, large);
-  }
-
-  private static int freePort() throws IOException {
-    try (var socket = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
-      return socket.getLocalPort();
+    var routes =
+        Stream.of(Route.values())
+            .filter(route -> load != Load.BULK || route != Route.USERLAND_HTTP)
+            .toList();
+    for (var route : routes) {
+      if (route == Route.USERLAND || route == Route.USERLAND_HTTP) {
+        // Until the proxy's code is compiled, its processor time is mostly the compiler's.
+        sample(client, load, route, WARM_UP_ROUNDS * seconds);
+      }
     }
+    var samples = new EnumMap<Route, List<Sample>>(Route.class);
+    for (int round = 0; round < rounds; round++) {
+      for (var route : routes) {
+        samples
+            .computeIfAbsent(route, _ -> new ArrayList<>())
+            .add(sample(client, load, route, seconds));
+      }
+    }
+    System.out.printf(
+        "%-24s %9s %9s %10s %13s %8s%n",
+        load, "per s", "/ direct", "/ haproxy", "added p99 us", "cpu us");
+    var direct = samples.getOrDefault(Route.DIRECT, List.of());
+    var haproxy = samples.getOrDefault(Route.HAPROXY, List.of());
+    samples.forEach(
+        (route, own) ->
+            System.out.printf(
+                "  %-22s %9.0f %9.2f %10.2f %13.0f %8.1f%n",
+                route,
+                median(rounds, i -> own.get(i).rate()),
+                median(rounds, i -> own.get(i).rate() / direct.get(i).rate()),
+                median(rounds, i -> own.get(i).rate() / haproxy.get(i).rate()),
+                median(rounds, i -> own.get(i).p99Micros() - direct.get(i).p99Micros()),
+                median(rounds, i -> own.get(i).cpuMicros())));
+  }
+
+  private static double median(int rounds, IntFunction<Double> ofRound) {
+    return Figures.median(IntStream.range(0, rounds).mapToObj(ofRound).toList());
+  }
+
+  private static Sample sample(Namespace client, Load load, Route route, int seconds)
+      throws IOException {
+    double before = busyMicros();
+    if (load == Load.BULK) {
+      double rate =
+          BulkSource.megabytesPerSecond(
+              client, new InetSocketAddress(route.host, route.port + 1), seconds);
+      return new Sample(rate, 0, (busyMicros() - before) / (rate * seconds));
+    }
+    var output =
+        client.run(
+            "wrk",
+            "-t1",
+            "-c32",
+            "--latency",
+            "-d" + seconds + "s",
+            "-H",
+            "Connection: " + (load == Load.CONNECTION_PER_REQUEST ? "close" : "keep-alive"),
+            "http://" + route.host + ":" + route.port + (load == Load.KILOBYTES_64 ? "/64k" : "/"));
+    ERRORS
+        .matcher(output)
+        .results()
+        .forEach(errors -> System.out.println(load + " by " + route + ": " + errors.group()));
+    var result = RESULT.matcher(output);
+    if (!result.find()) {
+      throw new IOException("wrk gave no rate:\n" + output);
+    }
+    double rate = Double.parseDouble(result.group(3));
+    double unit =
+        switch (result.group(2)) {
+          case "us" -> 1;
+          case "ms" -> 1e3;
+          default -> 1e6;
+        };
+    return new Sample(
+        rate,
+        Double.parseDouble(result.group(1)) * unit,
+        (busyMicros() - before) / (rate * seconds));
+  }
+
+  /// The sum of user, nice, system, irq and softirq.
+  private static double busyMicros() throws IOException {
+    var fields = Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1);
+    return IntStream.of(1, 2, 3, 6, 7).mapToLong(i -> Long.parseLong(fields[i])).sum()
+        * MICROS_PER_TICK;
+  }
+
+  /// Times `apply`, which returns when proxy and kernel have the change. The first half warms up.
+  private static void change(IngressMesh mesh, int services) {
+    var ports = new ArrayList<>(IntStream.range(0, services).mapToObj(i -> service(i, 0)).toList());
+    mesh.apply(new EndpointTable(ports));
+    var millis = new ArrayList<Double>();
+    for (int i = 0; i < 2 * CHANGES; i++) {
+      ports.set(i % services, service(i % services, i / services + 1));
+      var table = new EndpointTable(ports);
+      long start = System.nanoTime();
+      mesh.apply(table);
+      millis.add((System.nanoTime() - start) / 1e6);
+    }
+    Figures.printTimes(
+        "one change at %d services x %d".formatted(services, REPLICAS),
+        millis.subList(CHANGES, millis.size()));
+  }
+
+  private static PublishedPort service(int number, int firstReplica) {
+    return new PublishedPort(
+        "s" + number,
+        1_000 + number,
+        Protocol.PROTOCOL_TCP,
+        IntStream.range(firstReplica, firstReplica + REPLICAS)
+            .mapToObj(i -> Testbed.endpoint(number + "." + i, Route.KERNEL.host, 20_000 + i))
+            .toList());
   }
 }

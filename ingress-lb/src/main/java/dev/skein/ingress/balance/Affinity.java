@@ -3,14 +3,14 @@ package dev.skein.ingress.balance;
 import dev.skein.ingress.Endpoint;
 import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.util.Arrays;
+import java.util.Comparator;
+
 /// Chooses a replica by the client's address: the same on every node, in the proxy and the kernel.
 ///
 /// Addresses fall into buckets, and a bucket belongs to the task with the highest score. A replica
 /// that comes or goes thus moves only its own share of the clients. (Rendezvous hashing: Thaler and
 /// Ravishankar, 1998.)
-import java.util.Arrays;
-import java.util.Comparator;
-
 public final class Affinity {
   /// The number of buckets.
   public static final int BUCKETS = 256;

@@ -1,9 +1,9 @@
 package dev.skein.ingress.balance;
 
 import java.net.InetAddress;
-/// An open TCP connection or UDP session on a replica.
 import org.jspecify.annotations.Nullable;
 
+/// An open TCP connection or UDP session on a replica.
 public interface Session {
   /// Leaves a removed replica. Any thread may call this; it returns at once.
   void evict(Replica replica);

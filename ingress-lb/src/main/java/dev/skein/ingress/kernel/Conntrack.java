@@ -8,12 +8,12 @@ import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-/// The connections that entered the mesh on this node, as the kernel tracks them.
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
+/// The connections that entered the mesh on this node, as the kernel tracks them.
 record Conntrack(Namespace host) {
   /// Protocol, seconds left, published port, and the source of answers.
   private static final Pattern OPEN =
@@ -21,7 +21,9 @@ record Conntrack(Namespace host) {
           "(tcp|udp) +\\d+ (\\d+) (?!TIME_WAIT|CLOSE ).*? dport=(\\d+) .*?src=(\\S+) \\S+"
               + " sport=(\\d+)");
 
-  private static final String MARK = "--mark=" + Ruleset.ENTERED;
+  private static final String NOT_CLOSING = "--mark=" + Ruleset.ENTERED;
+  private static final String MARK =
+      NOT_CLOSING + "/0x" + Integer.toHexString(~(Ruleset.ENTERED ^ Ruleset.CLOSING));
 
   /// From a published port to one replica.
   record Route(PortKey port, InetSocketAddress target) {}
@@ -36,7 +38,10 @@ record Conntrack(Namespace host) {
   }
 
   /// Sums up the kernel's table while it is read, because it may have millions of entries.
-  Map<Route, Flows> open() throws IOException {
+  ///
+  /// @param closing whether to include half-closed connections. Without them the kernel also skips
+  ///     the ended ones, which are most of a busy table.
+  Map<Route, Flows> open(boolean closing) throws IOException {
     int single = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout");
     int stream = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout_stream");
     var flows = new HashMap<Route, Flows>();
@@ -59,7 +64,7 @@ record Conntrack(Namespace host) {
         },
         "conntrack",
         "--dump",
-        MARK);
+        closing ? MARK : NOT_CLOSING);
     return flows;
   }
 

@@ -22,13 +22,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-/// The mesh in the kernel: an nftables table that takes new connections before the proxy sees them,
-/// and keeps the clients' addresses.
-///
-/// The proxy behind it reserves every port and serves all that the kernel leaves; [Ruleset#rule]
-/// decides. The kernel is touched only while some endpoint has a network namespace of its own.
-/// Closing leaves the rules in place, so clients are served while the daemon restarts; an empty
-/// table removes them. Thread-safe.
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -36,6 +29,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/// The mesh in the kernel: an nftables table that takes new connections before the proxy sees them,
+/// and keeps the clients' addresses.
+///
+/// The proxy behind it reserves every port and serves all that the kernel leaves; [Ruleset#rule]
+/// decides. The kernel is touched only while some endpoint has a network namespace of its own.
+/// Closing leaves the rules in place, so clients are served while the daemon restarts; an empty
+/// table removes them. Thread-safe.
 public final class KernelMesh implements IngressMesh {
   private static final Logger log = LoggerFactory.getLogger(KernelMesh.class);
 
@@ -233,7 +233,8 @@ public final class KernelMesh implements IngressMesh {
   private void sweep() throws IOException {
     changed = false;
     var finished = new HashSet<>(draining);
-    Map<Conntrack.Route, Conntrack.Flows> open = nft.isWritten() ? conntrack.open() : Map.of();
+    Map<Conntrack.Route, Conntrack.Flows> open =
+        nft.isWritten() ? conntrack.open(!finished.isEmpty()) : Map.of();
     traffic.setOpen(open);
     var known =
         routes(open.keySet().stream().map(Conntrack.Route::port).collect(Collectors.toSet()));

@@ -1,14 +1,14 @@
 package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-/// An `nft` that keeps running: starting and ending one takes ten times as long as a small change.
-/// Not thread-safe.
 
 import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// An `nft` that keeps running: starting and ending one takes ten times as long as a small change.
+/// Not thread-safe.
 final class NftSession implements AutoCloseable {
   /// Its line editor reads long lines slowly.
   private static final int LINE_CHARS_MAX = 2_000;

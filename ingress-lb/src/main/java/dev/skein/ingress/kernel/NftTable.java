@@ -2,14 +2,13 @@ package dev.skein.ingress.kernel;
 
 import dev.skein.ingress.PortKey;
 import dev.skein.overlay.kernel.Namespace;
-import dev.skein.overlay.kernel.Programs;
-/// Keeps the mesh's table in the kernel as it should be. Not thread-safe.
 import java.io.IOException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/// Keeps the mesh's table in the kernel as it should be. Not thread-safe.
 final class NftTable implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NftTable.class);
 
@@ -69,7 +68,7 @@ final class NftTable implements AutoCloseable {
   private void replace(Tunnel tunnel, Map<PortKey, String> rules) throws IOException {
     try {
       // Without this program no drain would know its end.
-      Programs.require("conntrack");
+      host.run("conntrack", "--count");
       tunnel.ensure();
       host.nft(
           Ruleset.DELETE

@@ -27,6 +27,9 @@ final class Ruleset {
   /// The conntrack mark of connections that entered the mesh on this node.
   static final int ENTERED = Peer.FIRST_MARK + Peer.INDEXES;
 
+  /// Their mark after a FIN or a reset.
+  static final int CLOSING = ENTERED + 1;
+
   /// Deletes the table, whether or not it exists.
   static final String DELETE = "add table " + TABLE + "\ndelete table " + TABLE + "\n";
 
@@ -53,13 +56,14 @@ final class Ruleset {
           fib daddr type local meta l4proto . th dport vmap @ports
         }
         chain steer { type filter hook prerouting priority dstnat + 20;
-          ct mark $ENTERED ct direction original meta mark set ip daddr map { $MARK_BY_NODE } return
+          ct mark $ENTERED-$CLOSING ct direction original meta mark set ip daddr map { $MARK_BY_NODE } return
           ct mark $PEER_MARKS ct direction reply meta mark set ct mark return
           iifname $LINK ct state new ct mark set ether saddr map { $MARK_BY_MAC }
         }
         chain entered {
           # A replica refused. The client does not hear of it, and the proxy gets its next SYN.
           tcp flags rst ct direction reply ct status dying update @refused { ip daddr . tcp dport } drop
+          tcp flags & (fin | rst) != 0 ct mark set $CLOSING
           $COUNTER_RULES
         }
         chain forward { type filter hook forward priority mangle;
@@ -67,7 +71,7 @@ final class Ruleset {
           # Such a packet would leave untranslated, and the client would answer it with a reset.
           iifname $LINK ct state invalid drop
           oifname $LINK tcp flags syn tcp option maxseg size set rt mtu
-          ct mark $ENTERED goto entered
+          ct mark $ENTERED-$CLOSING goto entered
         }
         chain input { type filter hook input priority mangle;
           udp dport $PORT @th,96,24 $VNI ip saddr != { $MEMBERS } drop
@@ -109,6 +113,7 @@ final class Ruleset {
         .replace("$LINK", Tunnel.LINK)
         .replace("$VNI", Integer.toString(Tunnel.VNI))
         .replace("$PORT", Integer.toString(tunnel.port()))
+        .replace("$CLOSING", Integer.toString(CLOSING))
         .replace("$ENTERED", Integer.toString(ENTERED))
         .replace("$PEER_MARKS", "& 0x%x == 0x%x".formatted(-Peer.INDEXES, Peer.FIRST_MARK))
         .replace("$NODES", elements(tunnel, Peer::host))

@@ -1,11 +1,11 @@
 package dev.skein.ingress.kernel;
 
 import dev.skein.overlay.kernel.Namespace;
-/// Reads the kernel's network settings.
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
+/// Reads the kernel's network settings.
 final class Sysctl {
   private Sysctl() {}
 

@@ -5,9 +5,9 @@ import dev.skein.ingress.PortKey;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
-/// What the kernel has carried for each port. The sums survive a new table. Thread-safe.
 import java.util.stream.Collectors;
 
+/// What the kernel has carried for each port. The sums survive a new table. Thread-safe.
 final class Traffic {
   /// A set of the table that counts by published port.
   enum Counter {

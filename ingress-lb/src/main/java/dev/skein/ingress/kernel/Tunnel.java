@@ -4,11 +4,6 @@ import dev.skein.overlay.kernel.Firewall;
 import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.net.NetworkInterface;
-/// The VXLAN link that carries clients' packets between nodes with their source unchanged. A
-/// packet's mark chooses the node, so the link needs no subnet.
-///
-/// @param peers this node first
-/// @param port the UDP port of VXLAN
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -17,6 +12,11 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
+/// The VXLAN link that carries clients' packets between nodes with their source unchanged. A
+/// packet's mark chooses the node, so the link needs no subnet.
+///
+/// @param peers this node first
+/// @param port the UDP port of VXLAN
 record Tunnel(Namespace host, List<Peer> peers, int port) {
   static final String LINK = "skmesh";
   static final int VNI = 4096;

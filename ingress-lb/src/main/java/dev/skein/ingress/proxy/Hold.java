@@ -6,7 +6,7 @@ import java.util.concurrent.TimeUnit;
 
 final class Hold {
   /// Attempts before the client is held for a moment. Bounds the work that one client causes at
-  // once.
+  /// once.
   static final int TRIES_PER_ROUND_MAX = 16;
 
   /// The first and the longest wait between two rounds of attempts.
@@ -29,7 +29,7 @@ final class Hold {
   }
 
   /// Schedules the next round. Returns false, and counts the client as refused, when it may not
-  // wait.
+  /// wait.
   boolean retryLater() {
     long now = loop.nanoTime.getAsLong();
     if (!held && listener.tryHold(this)) {

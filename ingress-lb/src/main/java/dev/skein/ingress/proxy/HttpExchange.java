@@ -9,10 +9,6 @@ import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpRequestDecoder;
-/// One request and its answer, or after an upgrade the bytes both ways.
-///
-/// Only an exchange counts as open on a replica, so a drain never waits for an idle client.
-/// Confined to its event loop; any thread may call [#evict].
 import io.netty.handler.codec.http.HttpRequestEncoder;
 import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseDecoder;
@@ -29,6 +25,10 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
+/// One request and its answer, or after an upgrade the bytes both ways.
+///
+/// Only an exchange counts as open on a replica, so a drain never waits for an idle client.
+/// Confined to its event loop; any thread may call [#evict].
 final class HttpExchange implements Session {
   private enum State {
     CONNECTING,
@@ -172,7 +172,7 @@ final class HttpExchange implements Session {
   }
 
   /// Passes on a part of the answer. Returns false, and leaves it to the caller, when it is
-  // invalid.
+  /// invalid.
   boolean fromReplica(HttpLink from, Object message) {
     if (state == State.UPGRADED) {
       if (message instanceof ByteBuf) {

@@ -3,7 +3,6 @@ package dev.skein.ingress.proxy;
 import dev.skein.ingress.balance.Replica;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-/// A connection to a replica for the requests of one client. Confined to its event loop.
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpMessage;
@@ -15,6 +14,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
+/// A connection to a replica for the requests of one client. Confined to its event loop.
 final class HttpLink extends ChannelInboundHandlerAdapter {
   /// Shorter than the keep-alive time of common servers (2 s and more), so that no request meets a
   /// connection that its server is closing.

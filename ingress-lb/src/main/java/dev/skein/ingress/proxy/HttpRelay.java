@@ -8,14 +8,11 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpRequestDecoder;
-/// One client connection of a port with `app=http`: its requests go to replicas one after another.
-///
-/// The client is read only while none of its input waits, and a replica only while the client takes
-/// bytes. Confined to its event loop.
 import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseEncoder;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -30,10 +27,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
+/// One client connection of a port with `app=http`: its requests go to replicas one after another.
+///
+/// The client is read only while none of its input waits, and a replica only while the client takes
+/// bytes. Confined to its event loop.
 final class HttpRelay extends ChannelInboundHandlerAdapter {
   /// How long input is discarded after the last answer. Closing with unread bytes would send a
-  // reset,
-  /// which could overtake the answer.
+  /// reset, which could overtake the answer.
   private static final long LINGER_SECONDS = 5;
 
   final TcpListener listener;
@@ -90,7 +90,8 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
         };
     channel.config().setAllocator(loop.allocator).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     channel.pipeline().addLast(counter).addLast(handlers);
-    var _ = loop.io.register(channel);
+    EventLoop eventLoop = loop.io;
+    var _ = eventLoop.register(channel);
   }
 
   /// Does all that is possible now: begins the next request, and moves bytes both ways.

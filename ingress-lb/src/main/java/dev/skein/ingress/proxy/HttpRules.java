@@ -15,16 +15,16 @@ import io.netty.handler.codec.http.HttpStatusClass;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.util.NetUtil;
-/// What a proxy must check and change in HTTP/1.1 messages (RFC 9110, 7.6; RFC 9112, 6).
-///
-/// Every message is parsed and written anew. One whose length could be read in two ways is refused,
-/// so that no request can hide in another's body.
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
+/// What a proxy must check and change in HTTP/1.1 messages (RFC 9110, 7.6; RFC 9112, 6).
+///
+/// Every message is parsed and written anew. One whose length could be read in two ways is refused,
+/// so that no request can hide in another's body.
 final class HttpRules {
   private static final int LINE_BYTES_MAX = 16 * 1024;
   private static final int HEADER_BYTES_MAX = 64 * 1024;

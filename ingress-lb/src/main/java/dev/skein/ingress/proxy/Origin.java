@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import dev.skein.proto.v1.ProxyProtocol;
 import io.netty.buffer.ByteBuf;
 import io.netty.util.NetUtil;
-/// The two ends of a client's connection.
 import java.net.Inet4Address;
 import java.net.InetSocketAddress;
 
+/// The two ends of a client's connection.
 record Origin(InetSocketAddress client, InetSocketAddress node) {
   /// The signature of version 2, and the command PROXY.
   private static final String V2_START = "\r\n\r\n\0\r\nQUIT\n!";
@@ -17,8 +17,7 @@ record Origin(InetSocketAddress client, InetSocketAddress node) {
   private static final int TCP_OVER_IPV6 = 0x21;
 
   /// Appends the header that tells a replica both ends, or nothing without a version. See "The
-  // PROXY
-  /// protocol", sections 2.1 and 2.2 (Tarreau, haproxy.org).
+  /// PROXY protocol", sections 2.1 and 2.2 (Tarreau, haproxy.org).
   ByteBuf writeHeader(ProxyProtocol version, ByteBuf into) {
     var from = client.getAddress().getAddress();
     var to = node.getAddress().getAddress();

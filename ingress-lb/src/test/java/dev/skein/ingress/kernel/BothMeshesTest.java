@@ -1,7 +1,6 @@
 package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-/// What the proxy and the kernel do alike, between network namespaces. Needs root.
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -33,6 +32,7 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/// What the proxy and the kernel do alike, between network namespaces. Needs root.
 @ParameterizedClass(name = "kernel={0}")
 @ValueSource(booleans = {true, false})
 class BothMeshesTest {

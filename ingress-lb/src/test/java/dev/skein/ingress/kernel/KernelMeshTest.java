@@ -8,7 +8,6 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-/// What only the kernel's mesh does, between network namespaces. Needs root.
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// What only the kernel's mesh does, between network namespaces. Needs root.
 class KernelMeshTest {
   private Site site;
   private Endpoint near;

@@ -1,9 +1,6 @@
 package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-/// Two nodes and a client's machine on one switch, each a network namespace. Tasks are attached as
-/// the worker attaches them. Both nodes filter by reverse path, and forward only what a rule
-/// allows.
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
@@ -41,6 +38,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
+/// Two nodes and a client's machine on one switch, each a network namespace. Tasks are attached as
+/// the worker attaches them. Both nodes filter by reverse path, and forward only what a rule
+/// allows.
 final class Site implements AutoCloseable {
   static final int PORT = 8080;
   static final String CLIENT = "10.9.0.100";

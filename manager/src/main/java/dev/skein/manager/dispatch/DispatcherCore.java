@@ -2,6 +2,7 @@ package dev.skein.manager.dispatch;
 
 import dev.skein.manager.network.NetworkFeed;
 import dev.skein.model.Defaults;
+import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
@@ -309,7 +310,7 @@ public final class DispatcherCore {
       }
       var status = intake.status(update.getStatus());
       if (status != null) {
-        told(task, status, now);
+        told(task, Intake.atLevel(Features.level(state.cluster()), status), now);
       }
     }
     remark(from.nodeId, intake);

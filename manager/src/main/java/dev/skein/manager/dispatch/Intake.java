@@ -9,6 +9,7 @@ import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.EngineDescription;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Validates and limits everything that nodes report about themselves and their tasks.
@@ -69,6 +71,10 @@ public final class Intake {
   private static final int REMARKS = 8;
   private static final int WIREGUARD_KEY_BYTES = 32;
   private static final int PORT = 65_535;
+
+  /// Nodes reach their tasks by link-local addresses.
+  private static final Pattern TASK_ADDR = Pattern.compile("169\\.254(\\.[0-9]{1,3}){2}");
+
   // Protobuf timestamps cover the years 1 to 9999.
   private static final long SECONDS_MIN = -62_135_596_800L;
   private static final long SECONDS_MAX = 253_402_300_799L;
@@ -281,8 +287,19 @@ public final class Intake {
             .setTargetPort(told.getTargetPort())
             .setPublishedPort(told.getPublishedPort())
             .setPublishMode(told.getPublishMode())
+            .setTaskAddr(TASK_ADDR.matcher(told.getTaskAddr()).matches() ? told.getTaskAddr() : "")
             .build()
         : null;
+  }
+
+  /// The status as a cluster of this feature level can store it.
+  static TaskStatus atLevel(int level, TaskStatus status) {
+    if (level >= Feature.FEATURE_NETWORKS_VALUE) {
+      return status;
+    }
+    var older = status.toBuilder();
+    older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
+    return older.build();
   }
 
   private static boolean isPort(int number) {

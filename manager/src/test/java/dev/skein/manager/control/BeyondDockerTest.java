@@ -7,6 +7,8 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.PlacementStrategy;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.ServiceSpec;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -66,5 +68,18 @@ class BeyondDockerTest {
             .build();
     var kept = BeyondDocker.kept(before, NodeSpec.newBuilder().putLabels("zone", "b").build());
     assertThat(kept).isEqualTo(before.toBuilder().putLabels("zone", "b").build());
+  }
+
+  @Test
+  void optionsStayWithTheirPortWhenPortsAreReordered() {
+    var plain = PortConfig.newBuilder().setTargetPort(80).setPublishedPort(8080).build();
+    var limited = plain.toBuilder().setOptions(PortOptions.newBuilder().setMaxRate(5)).build();
+    var added = plain.toBuilder().setPublishedPort(80).build();
+    var before = before().toBuilder();
+    before.getEndpointSpecBuilder().addPorts(limited);
+    var given = asDockerSeesIt(before());
+    given.getEndpointSpecBuilder().addPorts(added).addPorts(plain);
+    assertThat(BeyondDocker.kept(before.build(), given.build()).getEndpointSpec().getPortsList())
+        .containsExactly(added, limited);
   }
 }

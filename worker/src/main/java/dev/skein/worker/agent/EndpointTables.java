@@ -94,8 +94,7 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
   }
 
   /// Null if this machine can't use the address. Nodes tell their own, and one may name an
-  // interface
-  /// that only its machine has; that must not keep the other endpoints from being served.
+  /// interface that only its machine has; that must not keep the other endpoints from being served.
   private static @Nullable InetAddress literal(String text) {
     try {
       return InetAddress.ofLiteral(text);

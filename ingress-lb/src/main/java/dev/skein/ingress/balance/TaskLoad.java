@@ -13,7 +13,7 @@ public final class TaskLoad {
   private boolean draining;
   private boolean told;
 
-  public TaskLoad(String taskId, Consumer<String> drained) {
+  TaskLoad(String taskId, Consumer<String> drained) {
     this.taskId = taskId;
     this.drained = drained;
   }
@@ -30,7 +30,7 @@ public final class TaskLoad {
   }
 
   /// Starts or ends draining. Start it only after the ports have stopped choosing this task.
-  public void draining(boolean value) {
+  void draining(boolean value) {
     synchronized (this) {
       draining = value;
       if (!value) {

@@ -5,7 +5,6 @@ import dev.skein.ingress.balance.Session;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelException;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
-import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpRequestDecoder;
@@ -17,6 +16,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -78,7 +78,7 @@ final class HttpExchange implements Session {
         link = HttpLink.to(relay, next);
         link.serve(this);
         return;
-      } catch (ChannelException e) {
+      } catch (IOException | ChannelException e) {
         listener.warn("no socket for a connection to " + next, e);
         leaveReplica();
       }
@@ -99,9 +99,9 @@ final class HttpExchange implements Session {
     state = State.WAITING;
     hold.end();
     listener.pool.succeeded(Objects.requireNonNull(replica));
-    HttpRelay.write(to.channel, request);
+    to.channel.send(request);
     if (requestSent) {
-      HttpRelay.write(to.channel, LastHttpContent.EMPTY_LAST_CONTENT);
+      to.channel.send(LastHttpContent.EMPTY_LAST_CONTENT);
     }
     relay.advance();
   }
@@ -150,18 +150,18 @@ final class HttpExchange implements Session {
         return;
       }
       requestSent |= next instanceof LastHttpContent;
-      HttpRelay.write(to, input.remove());
+      to.send(input.remove());
     }
     to.flush();
     to.config().setAutoRead(relay.client.isWritable());
   }
 
-  private void endOfClient(DuplexChannel to) {
+  private void endOfClient(PipelineSocket to) {
     if (!requestSent) {
       relay.fail(HttpResponseStatus.BAD_REQUEST);
     } else if (!clientEnded) {
       clientEnded = true;
-      HttpRelay.shutdownOutput(to, this::closeIfBothEnded);
+      to.shutdownOutput(this::closeIfBothEnded);
     }
   }
 
@@ -176,9 +176,9 @@ final class HttpExchange implements Session {
   boolean fromReplica(HttpLink from, Object message) {
     if (state == State.UPGRADED) {
       if (message instanceof ByteBuf) {
-        HttpRelay.write(relay.client, message);
+        relay.client.send(message);
       } else {
-        HttpRelay.shutdownOutput(relay.client, this::closeIfBothEnded);
+        relay.client.shutdownOutput(this::closeIfBothEnded);
       }
       return true;
     }
@@ -187,7 +187,7 @@ final class HttpExchange implements Session {
         || (part instanceof HttpResponse response && !begin(response))) {
       return false;
     }
-    HttpRelay.write(relay.client, part);
+    relay.client.send(part);
     if (part instanceof LastHttpContent) {
       answered(from);
     }

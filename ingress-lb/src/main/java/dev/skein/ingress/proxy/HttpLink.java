@@ -4,12 +4,13 @@ import dev.skein.ingress.balance.Replica;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
-import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpRequestEncoder;
 import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseDecoder;
 import io.netty.util.ReferenceCountUtil;
+import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -20,22 +21,28 @@ final class HttpLink extends ChannelInboundHandlerAdapter {
   /// connection that its server is closing.
   private static final long IDLE_MILLIS_MAX = 1_000;
 
-  final DuplexChannel channel;
+  final PipelineSocket channel;
   private final HttpRelay relay;
   private final Replica replica;
   private @Nullable HttpExchange exchange;
-  private @Nullable Future<?> expiry;
 
-  private HttpLink(HttpRelay relay, Replica replica) {
+  /// Ends the wait for the connection, or for the next request.
+  private @Nullable Future<?> timer;
+
+  private HttpLink(HttpRelay relay, Replica replica) throws IOException {
     this.relay = relay;
     this.replica = replica;
-    this.channel = relay.loop.transport.channel();
+    this.channel =
+        new PipelineSocket(
+            relay.loop,
+            relay.loop.transport.stream(replica.address.getAddress()),
+            relay.listener.counters.bytesToClients);
   }
 
   /// The client's idle link to the replica, or a new one. Call [#serve] next.
   ///
-  /// @throws ChannelException when the node has no descriptor left
-  static HttpLink to(HttpRelay relay, Replica replica) {
+  /// @throws IOException when the node has no descriptor left
+  static HttpLink to(HttpRelay relay, Replica replica) throws IOException {
     var idle = relay.idleLinks.get(replica);
     return idle == null ? new HttpLink(relay, replica) : idle;
   }
@@ -43,8 +50,8 @@ final class HttpLink extends ChannelInboundHandlerAdapter {
   /// Connects if necessary, and from then on reports to `next`.
   void serve(HttpExchange next) {
     exchange = next;
-    if (expiry != null) {
-      endIdle();
+    if (channel.isActive()) {
+      stopWaiting();
       next.connected(this);
       return;
     }
@@ -56,27 +63,24 @@ final class HttpLink extends ChannelInboundHandlerAdapter {
                 exchange == null ? null : exchange.request, (HttpResponse) message);
           }
         };
-    channel
-        .config()
-        .setConnectTimeoutMillis((int) relay.listener.config.tcp().connectTimeout().toMillis());
-    relay.register(
-        channel, relay.listener.counters.bytesToClients, decoder, new HttpRequestEncoder(), this);
-    var _ = channel.connect(replica.address).addListener(attempt -> attempted(attempt.isSuccess()));
+    timer =
+        relay.loop.io.schedule(
+            this::broken,
+            relay.listener.config.tcp().connectTimeout().toNanos(),
+            TimeUnit.NANOSECONDS);
+    channel.start(replica.address, decoder, new HttpRequestEncoder(), this);
   }
 
-  private void attempted(boolean connected) {
-    var waiting = exchange;
-    if (waiting == null || !connected) {
-      broken();
-      return;
-    }
+  @Override
+  public void channelActive(ChannelHandlerContext context) {
+    stopWaiting();
     var version = relay.listener.options().getProxyProtocol();
     var _ =
         channel
             .pipeline()
             .firstContext()
             .write(relay.origin.writeHeader(version, channel.alloc().buffer()));
-    waiting.connected(this);
+    Objects.requireNonNull(exchange).connected(this);
   }
 
   /// Keeps the link for the client's next request, if the port has a descriptor to spare.
@@ -88,20 +92,21 @@ final class HttpLink extends ChannelInboundHandlerAdapter {
     }
     relay.idleLinks.put(replica, this);
     channel.config().setAutoRead(true);
-    expiry = relay.loop.io.schedule(this::close, IDLE_MILLIS_MAX, TimeUnit.MILLISECONDS);
+    timer = relay.loop.io.schedule(this::close, IDLE_MILLIS_MAX, TimeUnit.MILLISECONDS);
   }
 
   void close() {
     exchange = null;
-    endIdle();
+    stopWaiting();
     var _ = channel.close();
   }
 
-  private void endIdle() {
-    if (expiry != null) {
-      expiry.cancel(false);
-      expiry = null;
-      relay.idleLinks.remove(replica);
+  private void stopWaiting() {
+    if (timer != null) {
+      timer.cancel(false);
+      timer = null;
+    }
+    if (relay.idleLinks.remove(replica, this)) {
       relay.listener.endIdle();
     }
   }

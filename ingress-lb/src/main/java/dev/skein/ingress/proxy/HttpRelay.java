@@ -1,16 +1,10 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.AdaptiveRecvByteBufAllocator;
-import io.netty.channel.ChannelHandler;
+import dev.skein.ingress.socket.StreamSocket;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.ChannelOption;
-import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
-import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponse;
@@ -24,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /// One client connection of a port with `app=http`: its requests go to replicas one after another.
@@ -38,7 +31,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
 
   final TcpListener listener;
   final MeshLoop loop;
-  final DuplexChannel client;
+  final PipelineSocket client;
   final Origin origin;
   final Map<Replica, HttpLink> idleLinks = new HashMap<>();
 
@@ -49,10 +42,10 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   private @Nullable Future<?> linger;
   private boolean finished;
 
-  HttpRelay(TcpListener listener, MeshLoop loop, DuplexChannel client, Origin origin) {
+  HttpRelay(TcpListener listener, MeshLoop loop, StreamSocket socket, Origin origin) {
     this.listener = listener;
     this.loop = loop;
-    this.client = client;
+    this.client = new PipelineSocket(loop, socket, listener.counters.bytesFromClients);
     this.origin = origin;
   }
 
@@ -64,34 +57,9 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
             return HttpRules.hasNoBody(exchange == null ? null : exchange.request, response);
           }
         };
-    // One read at a time bounds the input that waits.
-    client
-        .config()
-        .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(1));
-    listener.httpClients.add(this);
-    register(
-        client,
-        listener.counters.bytesFromClients,
-        new HttpRequestDecoder(HttpRules.limits()),
-        encoder,
-        this);
+    loop.httpClients.add(this);
     var _ = client.closeFuture().addListener(_ -> closed());
-  }
-
-  /// Puts a channel on this event loop and counts the bytes that it reads.
-  void register(DuplexChannel channel, LongAdder bytesRead, ChannelHandler... handlers) {
-    var counter =
-        new ChannelInboundHandlerAdapter() {
-          @Override
-          public void channelRead(ChannelHandlerContext context, Object bytes) {
-            bytesRead.add(((ByteBuf) bytes).readableBytes());
-            context.fireChannelRead(bytes);
-          }
-        };
-    channel.config().setAllocator(loop.allocator).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-    channel.pipeline().addLast(counter).addLast(handlers);
-    EventLoop eventLoop = loop.io;
-    var _ = eventLoop.register(channel);
+    client.start(null, new HttpRequestDecoder(HttpRules.limits()), encoder, this);
   }
 
   /// Does all that is possible now: begins the next request, and moves bytes both ways.
@@ -136,22 +104,18 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   /// Answers with an error; resets the connection if another answer has begun.
   void fail(HttpResponseStatus status) {
     if (exchange == null || !exchange.hasAnswered()) {
-      write(client, HttpRules.error(status));
+      client.send(HttpRules.error(status));
       finish();
-    } else if (client.isOpen()) {
-      client.config().setOption(ChannelOption.SO_LINGER, 0);
-      close();
+    } else {
+      client.reset();
     }
   }
 
-  /// Any thread may call this.
-  void closeIfIdle() {
-    loop.execute(
-        () -> {
-          if (exchange == null && !finished) {
-            finish();
-          }
-        });
+  /// Ends the connection if its port is closed and no request is under way.
+  void leaveClosedPort() {
+    if (listener.isClosed() && exchange == null && !finished) {
+      finish();
+    }
   }
 
   void close() {
@@ -161,8 +125,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   private void finish() {
     release();
     client.config().setAutoRead(true);
-    shutdownOutput(
-        client,
+    client.shutdownOutput(
         () -> {
           if (client.isInputShutdown()) {
             close();
@@ -177,7 +140,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
     if (linger != null) {
       linger.cancel(false);
     }
-    listener.httpClients.remove(this);
+    loop.httpClients.remove(this);
     listener.ended();
   }
 
@@ -201,23 +164,6 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
     if (!(cause instanceof IOException)) {
       listener.warn("an HTTP connection failed", cause);
     }
-  }
-
-  /// Queues a message; a failure goes to the channel's handler.
-  static void write(DuplexChannel to, Object message) {
-    var _ = to.write(message, to.voidPromise());
-  }
-
-  /// Sends FIN after all queued bytes.
-  static void shutdownOutput(DuplexChannel to, Runnable then) {
-    var _ =
-        to.pipeline()
-            .firstContext()
-            .writeAndFlush(Unpooled.EMPTY_BUFFER)
-            .addListener(
-                _ -> {
-                  var _ = to.shutdownOutput().addListener(_ -> then.run());
-                });
   }
 
   @Override

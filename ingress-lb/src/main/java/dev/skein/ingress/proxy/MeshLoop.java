@@ -42,6 +42,8 @@ final class MeshLoop {
   /// Connections that still deliver the last bytes of a removed replica.
   final Set<TcpRelay> leaving = new HashSet<>();
 
+  final Set<HttpRelay> httpClients = new HashSet<>();
+
   private final ArrayDeque<LoopSocket> closing = new ArrayDeque<>();
   private @Nullable ByteBuf scratch;
 
@@ -98,6 +100,7 @@ final class MeshLoop {
   /// Releases the loop's resources; runs last on it.
   void release() {
     List.copyOf(leaving).forEach(TcpRelay::reset);
+    List.copyOf(httpClients).forEach(each -> each.client.reset());
     closeAll();
     if (scratch != null) {
       scratch.release();

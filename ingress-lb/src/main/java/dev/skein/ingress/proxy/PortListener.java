@@ -4,7 +4,7 @@ import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.EndpointPool;
-import dev.skein.ingress.balance.TaskLoad;
+import dev.skein.ingress.balance.TaskLoads;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;
 import io.netty.util.concurrent.Future;
@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,7 +47,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener {
 
   PortListener(PublishedPort port, MeshConfig config, MeshLoop loop, DescriptorBudget descriptors) {
     this.key = port.key();
-    this.port = new PublishedPort(port.serviceId(), port.port(), port.protocol(), List.of());
+    this.port = withoutEndpoints(port);
     this.config = config;
     this.loop = loop;
     this.descriptors = descriptors;
@@ -78,11 +77,16 @@ abstract sealed class PortListener permits TcpListener, UdpListener {
   }
 
   /// Takes the port's current settings and endpoints.
-  final void serve(PublishedPort next, Function<String, TaskLoad> loads) {
+  final void serve(PublishedPort next, TaskLoads loads) {
     if (!next.equals(port)) {
+      loads.replace(port.endpoints(), next.endpoints());
       port = next;
-      pool.update(next.endpointsFor(config.address()), loads);
+      pool.update(next.endpointsFor(config.address()), loads::of);
     }
+  }
+
+  final void dropEndpoints(TaskLoads loads) {
+    serve(withoutEndpoints(port), loads);
   }
 
   /// The address that chooses this client's replica, or null.
@@ -216,5 +220,9 @@ abstract sealed class PortListener permits TcpListener, UdpListener {
       retry.cancel(false);
       retry = null;
     }
+  }
+
+  private static PublishedPort withoutEndpoints(PublishedPort port) {
+    return new PublishedPort(port.serviceId(), port.port(), port.protocol(), List.of());
   }
 }

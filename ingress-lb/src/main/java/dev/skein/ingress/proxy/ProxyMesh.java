@@ -7,7 +7,7 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.balance.TaskLoad;
+import dev.skein.ingress.balance.TaskLoads;
 import dev.skein.ingress.socket.Transport;
 import dev.skein.proto.v1.Protocol;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -40,7 +40,7 @@ public final class ProxyMesh implements IngressMesh {
 
   // All guarded by this.
   private final Map<PortKey, PortListener> listeners = new HashMap<>();
-  private final Map<String, TaskLoad> tasks = new HashMap<>();
+  private final TaskLoads tasks = new TaskLoads(task -> this.drained.accept(task));
   private @Nullable MultiThreadIoEventLoopGroup group;
   private List<MeshLoop> loops = List.of();
   private int turn;
@@ -84,10 +84,9 @@ public final class ProxyMesh implements IngressMesh {
           "apply() was called from an event loop; call it from another thread");
     }
     closeAllBut(table);
-    forgetTasksNotIn(table);
     for (var port : table.ports()) {
       var listener = listeners.computeIfAbsent(port.key(), key -> open(port));
-      listener.serve(port, this::load);
+      listener.serve(port, tasks);
     }
     // Waits for the evictions queued above.
     settle(loops.stream().map(ProxyMesh::oneTurn).toList());
@@ -97,7 +96,7 @@ public final class ProxyMesh implements IngressMesh {
             .map(PortListener::ensureBound)
             .toList());
     // From here on no port chooses a draining task.
-    markDraining(table);
+    tasks.settle();
     return status();
   }
 
@@ -153,7 +152,7 @@ public final class ProxyMesh implements IngressMesh {
       if (!wanted.contains(listener.key)) {
         listeners.remove(listener.key);
         closing.add(listener.close());
-        listener.pool.update(List.of(), this::load);
+        listener.dropEndpoints(tasks);
       }
     }
     settle(closing);
@@ -184,30 +183,6 @@ public final class ProxyMesh implements IngressMesh {
     }
     group = started;
     loops = List.copyOf(made);
-  }
-
-  private TaskLoad load(String taskId) {
-    return tasks.computeIfAbsent(taskId, id -> new TaskLoad(id, task -> drained.accept(task)));
-  }
-
-  private void forgetTasksNotIn(EndpointTable table) {
-    var present = new HashSet<String>();
-    table
-        .ports()
-        .forEach(port -> port.endpoints().forEach(endpoint -> present.add(endpoint.taskId())));
-    tasks.keySet().retainAll(present);
-  }
-
-  private void markDraining(EndpointTable table) {
-    var ready = new HashSet<String>();
-    for (var port : table.ports()) {
-      for (var endpoint : port.endpoints()) {
-        if (endpoint.ready()) {
-          ready.add(endpoint.taskId());
-        }
-      }
-    }
-    tasks.forEach((task, load) -> load.draining(!ready.contains(task)));
   }
 
   private static CompletableFuture<Void> oneTurn(MeshLoop loop) {

@@ -40,9 +40,6 @@ final class TcpListener extends PortListener {
   /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
   private final Set<Hold> held = ConcurrentHashMap.newKeySet();
 
-  /// Between two requests, HTTP clients have no replica either.
-  final Set<HttpRelay> httpClients = ConcurrentHashMap.newKeySet();
-
   private final AtomicInteger idle = new AtomicInteger();
   private @Nullable StreamServer server;
   private int turn;
@@ -107,7 +104,10 @@ final class TcpListener extends PortListener {
   @Override
   void endHeld() {
     held.forEach(Hold::retryNow);
-    httpClients.forEach(HttpRelay::closeIfIdle);
+    // Between two requests, HTTP clients have no replica either.
+    for (var each : loops) {
+      each.execute(() -> List.copyOf(each.httpClients).forEach(HttpRelay::leaveClosedPort));
+    }
   }
 
   /// Counts a held client; false at the limit.
@@ -214,7 +214,7 @@ final class TcpListener extends PortListener {
     }
     var origin = new Origin(socket.remoteAddress(), socket.localAddress());
     return options.getApp() == AppProtocol.APP_PROTOCOL_HTTP
-        ? new HttpRelay(this, target, socket.toChannel(), origin)::start
+        ? new HttpRelay(this, target, socket, origin)::start
         : new TcpRelay(this, target, socket, origin)::start;
   }
 

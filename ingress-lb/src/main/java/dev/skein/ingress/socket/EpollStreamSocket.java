@@ -6,8 +6,6 @@ import io.netty.channel.IoRegistration;
 import io.netty.channel.epoll.EpollIoEvent;
 import io.netty.channel.epoll.EpollIoHandle;
 import io.netty.channel.epoll.EpollIoOps;
-import io.netty.channel.epoll.EpollSocketChannel;
-import io.netty.channel.socket.DuplexChannel;
 import io.netty.channel.unix.FileDescriptor;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -161,11 +159,6 @@ final class EpollStreamSocket extends StreamSocket implements EpollIoHandle {
   @Override
   public InetSocketAddress localAddress() throws IOException {
     return known(socket.localAddress());
-  }
-
-  @Override
-  public DuplexChannel toChannel() {
-    return new EpollSocketChannel(socket.intValue());
   }
 
   private static InetSocketAddress known(@Nullable InetSocketAddress address) throws IOException {

@@ -6,8 +6,6 @@ import io.netty.channel.IoRegistration;
 import io.netty.channel.nio.NioIoEvent;
 import io.netty.channel.nio.NioIoHandle;
 import io.netty.channel.nio.NioIoOps;
-import io.netty.channel.socket.DuplexChannel;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
@@ -138,10 +136,5 @@ final class NioStreamSocket extends StreamSocket implements NioIoHandle {
   @Override
   public InetSocketAddress localAddress() throws IOException {
     return (InetSocketAddress) channel.getLocalAddress();
-  }
-
-  @Override
-  public DuplexChannel toChannel() {
-    return new NioSocketChannel(channel);
   }
 }

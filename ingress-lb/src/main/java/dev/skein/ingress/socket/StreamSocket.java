@@ -4,7 +4,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandle;
 import io.netty.channel.IoRegistration;
-import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import org.jspecify.annotations.Nullable;
@@ -74,9 +73,6 @@ public abstract sealed class StreamSocket implements LoopSocket
 
   /// The address at this end.
   public abstract InetSocketAddress localAddress() throws IOException;
-
-  /// Hands an unregistered, connected socket over to a channel of Netty, which then owns it.
-  public abstract DuplexChannel toChannel();
 
   abstract IoHandle handle();
 

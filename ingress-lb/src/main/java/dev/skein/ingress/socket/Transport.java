@@ -6,10 +6,7 @@ import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.IoRegistration;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
-import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.DuplexChannel;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -91,11 +88,6 @@ public enum Transport {
 
   /// Opens a UDP socket that can be connected to `peer`.
   public abstract PacketSocket packetsTo(InetSocketAddress peer) throws IOException;
-
-  /// Opens an unconnected TCP channel of Netty.
-  public DuplexChannel channel() {
-    return this == EPOLL ? new EpollSocketChannel() : new NioSocketChannel();
-  }
 
   static IoRegistration register(IoEventLoop io, IoHandle handle) throws IOException {
     var future = io.register(handle);

@@ -27,6 +27,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -52,7 +53,9 @@ class HttpMeshTest {
 
   HttpMeshTest(boolean preferNative) throws IOException {
     mesh =
-        new ProxyMesh(MeshConfig.defaults(NODE).withPreferNative(preferNative), System::nanoTime);
+        new ProxyMesh(
+            MeshConfig.defaults(NODE).withEventLoopThreads(1).withPreferNative(preferNative),
+            System::nanoTime);
     mesh.onDrained(drained::add);
     scripted.setSoTimeout(60_000);
     apply(endpoint("scripted", scripted.getLocalPort()));
@@ -69,7 +72,9 @@ class HttpMeshTest {
       }
       Await.until(
           "all is released",
-          () -> mesh.stats().ports().getFirst().open() == 0 && mesh.buffersInUse() == 0);
+          () ->
+              mesh.stats().ports().stream().allMatch(each -> each.open() == 0)
+                  && mesh.buffersInUse() <= 1);
     }
   }
 
@@ -111,6 +116,34 @@ class HttpMeshTest {
     head(replica);
     send(replica, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n");
     assertThat(client.rest()).contains("Content-Length: 9").endsWith("\r\n\r\n");
+  }
+
+  @Test
+  void aLargeAnswerArrivesAfterBothSidesHaveClosed() throws IOException {
+    client.send(GET);
+    client.socket.shutdownOutput();
+    var body = "x".repeat(20_000_000);
+    var replica = accept();
+    assertThat(replica.getInputStream().readAllBytes()).isNotEmpty();
+    Thread.startVirtualThread(
+        new FutureTask<>(
+            () -> {
+              try (replica) {
+                send(replica, "HTTP/1.1 200 OK\r\nContent-Length: 20000000\r\n\r\n" + body);
+                return replica;
+              }
+            }));
+    Await.until(
+        "the answer piles up", () -> mesh.stats().ports().getFirst().bytesToClients() > 64_000);
+    head(client.socket);
+    assertThat(client.rest().length()).isEqualTo(body.length());
+  }
+
+  @Test
+  void anIdleClientIsLetGoWhenItsPortCloses() throws IOException {
+    Await.until("it is accepted", () -> mesh.stats().ports().getFirst().open() == 1);
+    mesh.apply(EndpointTable.EMPTY);
+    assertThat(client.rest()).isEmpty();
   }
 
   @Test

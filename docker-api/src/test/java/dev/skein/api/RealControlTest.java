@@ -375,4 +375,26 @@ class RealControlTest {
                                 .setErr("sleeping"))
                         .build()))));
   }
+
+  @Test
+  void networksAreCreatedFilteredAndPruned() throws Exception {
+    docker.ok(
+        "network create -d overlay --ipv6 --label keep=1 --subnet 10.5.0.0/24 --gateway 10.5.0.9 front"
+            .split(" "));
+    docker.ok("network create -d overlay front2".split(" "));
+    assertThat(docker.fails("network create -d overlay front".split(" ")))
+        .contains("already exists");
+    assertThat(docker.fails("network create plain".split(" "))).contains("use --driver overlay");
+    assertThat(docker.fails("network rm host".split(" "))).contains("pre-defined");
+    assertThat(docker.fails("network ls -f colour=red".split(" "))).contains("invalid filter");
+
+    assertThat(docker.ok("network", "inspect", "front"))
+        .contains("\"Gateway\": \"10.5.0.9\"", "::/64");
+    assertThat(docker.ok("network ls -q -f name=^front$".split(" ")).lines()).hasSize(1);
+    assertThat(docker.ok("network ls -f scope=swarm --format {{.Name}}".split(" ")).lines())
+        .containsExactly("front", "front2", "ingress");
+    assertThat(docker.ok("network prune -f --filter until=1h".split(" "))).isEmpty();
+    assertThat(docker.ok("network prune -f --filter label!=keep".split(" ")).lines())
+        .containsExactly("Deleted Networks:", "front2");
+  }
 }

@@ -11,13 +11,13 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /// Runs a program as a child process and waits for its end, with a time limit.
-final class Command {
+public final class Command {
 
   private static final int PATIENCE_SECONDS = 600;
 
   private Command() {}
 
-  static Outcome run(List<String> line, Map<String, String> environment)
+  public static Outcome run(List<String> line, Map<String, String> environment)
       throws IOException, InterruptedException {
     var out = Files.createTempFile("skein-out", ".txt");
     var err = Files.createTempFile("skein-err", ".txt");

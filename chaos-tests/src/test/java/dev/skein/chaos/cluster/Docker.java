@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -11,11 +12,18 @@ import java.util.Map;
 public final class Docker {
 
   private final Path program;
-  private final TestNode node;
+  private final Map<String, String> environment;
 
   public Docker(TestNode node) {
+    this(node.host(), node.directory(), Map.of());
+  }
+
+  /// @param config a directory for the client's settings, so that it ignores the user's own
+  /// @param variables further variables of the client's environment
+  public Docker(String host, Path config, Map<String, String> variables) {
     this.program = find();
-    this.node = node;
+    this.environment = new HashMap<>(variables);
+    environment.putAll(Map.of("DOCKER_HOST", host, "DOCKER_CONFIG", config.toString()));
   }
 
   private static Path find() {
@@ -33,10 +41,7 @@ public final class Docker {
   public Outcome run(String... words) throws IOException, InterruptedException {
     var line = new ArrayList<>(List.of(program.toString()));
     line.addAll(List.of(words));
-    return Command.run(
-        line,
-        // Ignore the user's own settings.
-        Map.of("DOCKER_HOST", node.host(), "DOCKER_CONFIG", node.directory().toString()));
+    return Command.run(line, environment);
   }
 
   /// The output of a command that must succeed.

@@ -139,6 +139,7 @@ final class Convergence {
     return task.getPlacement().getConstraintsCount() > 0
         || task.getPlacement().getMaxReplicas() > 0
         || task.getResources().hasReservations()
+        || task.getNetworksCount() > 0
         || service.getSpec().getEndpointSpec().getPortsCount() > 0;
   }
 

@@ -6,6 +6,8 @@ import dev.skein.manager.control.Rejection;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.loop.Planners;
 import dev.skein.manager.plan.Planner;
+import dev.skein.model.Features;
+import dev.skein.model.Networks;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
@@ -57,6 +59,7 @@ public final class SimulatedCluster {
   private final Function<IdSource, List<Planner>> planners;
   private final Chance chance;
   private final IdSource ids;
+  private final boolean hasNetworks;
   private final SimulatedTime time = new SimulatedTime(START);
   private final SimulatedLog log;
   private final SimulatedUser user;
@@ -85,6 +88,7 @@ public final class SimulatedCluster {
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
     var random = new SplittableRandom(seed);
     this.planners = planners;
+    this.hasNetworks = SimulatedNetworks.areIn(seed);
     this.chance = new Chance(random.split());
     this.ids = new IdSource(random.split());
     this.log = new SimulatedLog(time, chance);
@@ -107,6 +111,7 @@ public final class SimulatedCluster {
         ChangeSets.create(
             Cluster.newBuilder()
                 .setId("cluster")
+                .setFeatureLevel(Features.PROGRAM)
                 .setSpec(
                     ClusterSpec.newBuilder()
                         .setOrchestration(
@@ -169,6 +174,9 @@ public final class SimulatedCluster {
 
   private void userActs() {
     if (!calm) {
+      if (hasNetworks) {
+        SimulatedNetworks.act(this, chance, ids);
+      }
       user.act();
       time.after(chance.millis(50, 4_000), this::userActs);
     }
@@ -331,6 +339,11 @@ public final class SimulatedCluster {
                     .setMemoryBytes(4_000_000_000L)
                     .addAllGenericResources(SimulatedDemands.gpus()))
             .addCapabilities(Capability.newBuilder().setName("process").setAvailable(true))
+            .addCapabilities(
+                Capability.newBuilder()
+                    .setName(Networks.OVERLAY_CAPABILITY)
+                    .setAvailable(hasNetworks))
+            .setFeatureLevel(Features.PROGRAM)
             .build();
     propose(
         ChangeSets.create(
@@ -360,6 +373,9 @@ public final class SimulatedCluster {
     budgets.check(commit, time.now());
     StopInvariant.check(commit, time.now());
     JobInvariants.check(commit);
+    if (hasNetworks) {
+      SimulatedNetworks.check(commit.after());
+    }
     ScheduleInvariants.check(commit, time.now());
     commit.changes().forEach(this::leaveIfRemoved);
     moves.check(commit, time.now());

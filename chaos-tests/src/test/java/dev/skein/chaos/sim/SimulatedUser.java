@@ -190,6 +190,7 @@ final class SimulatedUser {
       spec.getContainerSpecBuilder().addArgs(SimulatedWorker.FAILING);
     }
     SimulatedDemands.add(spec, chance);
+    SimulatedNetworks.choose(spec, state(), chance);
     return spec;
   }
 
@@ -331,7 +332,9 @@ final class SimulatedUser {
           case 2 -> SimulatedProcess.SICK;
           default -> "args-" + count++;
         };
-    update(service, withArgs(service, args, chance.in(2)).build());
+    var spec = withArgs(service, args, chance.in(2));
+    SimulatedNetworks.choose(spec.getTaskTemplateBuilder(), state(), chance);
+    update(service, spec.build());
   }
 
   private void update(Service service, ServiceSpec spec) {

@@ -29,6 +29,7 @@ import dev.skein.state.InMemoryStore;
 import dev.skein.state.SnapshotCodec;
 import io.grpc.Status;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /// Docker's CLI, the API and the managers' own control API over the replicated state.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
@@ -396,5 +398,30 @@ class RealControlTest {
     assertThat(docker.ok("network prune -f --filter until=1h".split(" "))).isEmpty();
     assertThat(docker.ok("network prune -f --filter label!=keep".split(" ")).lines())
         .containsExactly("Deleted Networks:", "front2");
+  }
+
+  @Test
+  void mistakesThatDockerAcceptsInAStackFileOnlyWarn(@TempDir Path directory) throws Exception {
+    var stack =
+        """
+        services:
+          app:
+            image: app
+            healthcheck: {test: [CMD-SHELL, pg_isready, -U, app]}
+            volumes: ["cloud:/data"]
+            configs: [{source: settings, mode: 644}]
+            deploy:
+              mode: global
+              placement: {max_replicas_per_node: 1}
+              rollback_config: {failure_action: rollback}
+              resources: {limits: {memory: 8M}, reservations: {memory: 16M}}
+        volumes: {cloud: {driver: rclone}}
+        configs: {settings: {file: stack.yml}}
+        """;
+    var file = Files.writeString(directory.resolve("stack.yml"), stack).toString();
+    docker.ok("stack", "deploy", "--resolve-image=never", "-c", file, "s");
+
+    assertThat(docker.run("service", "update", "-d", "s_app").err())
+        .contains("CMD-SHELL", "rclone", "0204", "max-per-node", "paused", "below its reservation");
   }
 }

@@ -112,6 +112,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
+  /// What the managers last told this node.
+  public NetworkTable table() {
+    return table;
+  }
+
   /// Adds the capabilities, the data address and the WireGuard key.
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());

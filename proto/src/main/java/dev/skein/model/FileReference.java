@@ -55,7 +55,7 @@ public record FileReference(boolean secret, String id, String name, FileTarget f
 
   /// The file's permission bits.
   public int mode() {
-    return file.hasMode() ? file.getMode() : MODE;
+    return file.hasMode() ? file.getMode() & 0777 : MODE;
   }
 
   /// As in messages to users: `secret password`.

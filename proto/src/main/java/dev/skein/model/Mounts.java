@@ -49,6 +49,11 @@ public final class Mounts {
     return NAME.matcher(name).matches();
   }
 
+  /// Whether a volume driver is another than the built-in one.
+  public static boolean isPlugin(String driver) {
+    return !driver.isEmpty() && !driver.equals(DRIVER);
+  }
+
   /// Checks a volume's name.
   public static void checkName(String name) {
     require(
@@ -61,7 +66,7 @@ public final class Mounts {
   /// Checks a volume's driver and its options.
   public static void checkDriver(String driver, Map<String, String> options) {
     require(
-        driver.isEmpty() || driver.equals(DRIVER),
+        !isPlugin(driver),
         "volume driver '"
             + driver
             + "' is not supported: there are no plugins; the driver local mounts NFS and CIFS by"
@@ -124,7 +129,10 @@ public final class Mounts {
       checkName(mount.getSource());
     }
     var driver = mount.getVolumeOptions().getDriverConfig();
-    checkDriver(driver.getName(), driver.getOptionsMap());
+    // As in Docker, a missing plugin fails the task, and not the rest of its stack.
+    if (!isPlugin(driver.getName())) {
+      checkDriver(driver.getName(), driver.getOptionsMap());
+    }
     var subpath = mount.getVolumeOptions().getSubpath();
     require(
         isText(subpath)

@@ -19,6 +19,7 @@ import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.ManagerConnector;
 import dev.skein.worker.agent.MeshDriver;
 import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ImageService;
@@ -117,6 +118,7 @@ public final class WorkerNode implements AutoCloseable {
 
   private List<BindableService> localServices() {
     var services = new ArrayList<BindableService>();
+    services.add(new JoinedNetworksService(networks));
     services.add(new VolumeService(runtimes.volumes()));
     services.add(images);
     return services;

@@ -38,8 +38,8 @@ final class NetworkCommands {
     return Leaf.of("[OPTIONS]", "List the networks. A worker lists only those that it has joined.")
         .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.NO_TRUNC, Filters.QUIET)
         .examples("skein network ls", "skein network ls --filter dangling=true -q")
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               Listing listing =
                   new Listing("{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}", "ID")
                       .field("ID", "NETWORK ID")
@@ -50,11 +50,9 @@ final class NetworkCommands {
                       .field("Internal", "INTERNAL")
                       .field("Labels", "LABELS")
                       .field("CreatedAt", "CREATED AT");
-              try (EngineClient client = context.client()) {
-                client.each(
-                    Query.of("/networks").filters(Filters.of(arguments)).toString(),
-                    network -> listing.add(row(network, arguments.is("no-trunc"))));
-              }
+              client.each(
+                  Query.of("/networks").filters(Filters.of(arguments)).toString(),
+                  network -> listing.add(row(network, arguments.is("no-trunc"))));
               context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
               return ExitCode.SUCCESS;
             });
@@ -86,19 +84,17 @@ final class NetworkCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NETWORKS)
         .examples("skein network inspect --pretty backend")
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               String verbose = Boolean.toString(arguments.is("verbose") || arguments.is("pretty"));
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
-                    context,
-                    arguments,
-                    "network",
-                    name ->
-                        client.object(
-                            Query.of("/networks", name).with("verbose", verbose).toString()),
-                    NetworkCommands::pretty);
-              }
+              return Inspection.run(
+                  context,
+                  arguments,
+                  "network",
+                  name ->
+                      client.object(
+                          Query.of("/networks", name).with("verbose", verbose).toString()),
+                  NetworkCommands::pretty);
             });
   }
 
@@ -157,22 +153,22 @@ final class NetworkCommands {
     return Leaf.of("[OPTIONS]", "Remove all networks that no service or container uses.")
         .flags(
             Filters.FILTER.named("filter", "Remove only what matches label=, label!= or until="),
-            Flag.bool("force", 'f', "Do not ask for confirmation"))
+            Confirmation.FORCE)
         .examples("skein network prune --force --filter until=24h")
-        .does(
-            (context, arguments) -> {
-              if (!arguments.is("force")) {
-                throw new UsageException("this removes all unused networks: confirm with --force");
+        .calls(
+            (context, arguments, client) -> {
+              if (!Confirmation.ask(
+                  context,
+                  arguments,
+                  "This will remove all networks that no service or container uses.")) {
+                return ExitCode.SUCCESS;
               }
-              try (EngineClient client = context.client()) {
-                String target =
-                    Query.of("/networks/prune").filters(Filters.of(arguments)).toString();
-                JsonArray deleted = Json.array(client.post(target, null), "NetworksDeleted");
-                if (!deleted.isEmpty()) {
-                  context.println("Deleted Networks:");
-                }
-                deleted.forEach(name -> context.println(name.getAsString()));
+              String target = Query.of("/networks/prune").filters(Filters.of(arguments)).toString();
+              JsonArray deleted = Json.array(client.post(target, null), "NetworksDeleted");
+              if (!deleted.isEmpty()) {
+                context.println("Deleted Networks:");
               }
+              deleted.forEach(name -> context.println(name.getAsString()));
               return ExitCode.SUCCESS;
             });
   }

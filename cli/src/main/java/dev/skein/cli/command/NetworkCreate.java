@@ -41,10 +41,11 @@ final class NetworkCreate {
             "skein network create backend",
             "skein network create --attachable --subnet 10.20.0.0/16 proxy",
             "skein network create --internal --opt encrypted db")
-        .does(NetworkCreate::run);
+        .calls(NetworkCreate::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     JsonObject spec = new JsonObject();
     spec.addProperty("Name", arguments.argument(0));
     spec.addProperty("Driver", arguments.has("driver") ? arguments.text("driver") : "overlay");
@@ -59,13 +60,11 @@ final class NetworkCreate {
       Json.make(spec, "Options").addProperty(option.key(), option.value());
     }
     Json.make(spec, "IPAM").add("Config", subnets(arguments));
-    try (EngineClient client = context.client()) {
-      JsonElement created = client.post("/networks/create", spec);
-      if (!Json.text(created, "Warning").isEmpty()) {
-        context.err().println("Warning: " + Json.text(created, "Warning"));
-      }
-      context.println(Json.text(created, "Id"));
+    JsonElement created = client.post("/networks/create", spec);
+    if (!Json.text(created, "Warning").isEmpty()) {
+      context.err().println("Warning: " + Json.text(created, "Warning"));
     }
+    context.println(Json.text(created, "Id"));
     return ExitCode.SUCCESS;
   }
 

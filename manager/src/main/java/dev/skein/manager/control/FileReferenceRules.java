@@ -79,8 +79,10 @@ final class FileReferenceRules {
             "%s: the files of a process belong to its user: leave uid and gid out", reference);
       }
     }
-    if ((reference.mode() & ~0777) != 0) {
-      throw invalid("%s: invalid mode 0%o: use 0 to 0777", reference, reference.mode());
+    // Stack files often have a decimal 644, which Docker takes. Only its lower nine bits count.
+    var mode = reference.file().getMode();
+    if ((mode & ~01777) != 0) {
+      throw invalid("%s: invalid mode 0%o: use 0 to 0777", reference, mode);
     }
   }
 }

@@ -58,8 +58,7 @@ final class HealthcheckRules {
       throws Rejection {
     switch (kind) {
       case "NONE" -> requireCount(kind, words, 0, 0);
-      case "CMD" -> requireCommand(kind, words, SpecLimits.ARGUMENTS);
-      case "CMD-SHELL" -> requireCommand(kind, words, 1);
+      case "CMD", "CMD-SHELL" -> requireCommand(kind, words);
       case "HTTP" -> {
         requireCount(kind, words, 1, 2);
         if (!PATH.matcher(words.getFirst()).matches()) {
@@ -77,8 +76,8 @@ final class HealthcheckRules {
     }
   }
 
-  private static void requireCommand(String kind, List<String> words, int most) throws Rejection {
-    requireCount(kind, words, 1, most);
+  private static void requireCommand(String kind, List<String> words) throws Rejection {
+    requireCount(kind, words, 1, SpecLimits.ARGUMENTS);
     if (words.getFirst().isBlank()) {
       throw invalid("Healthcheck: the command of the test %s is empty", kind);
     }

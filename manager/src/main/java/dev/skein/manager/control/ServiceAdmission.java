@@ -141,9 +141,11 @@ final class ServiceAdmission {
 
   private static List<String> warnings(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
-    return Stream.concat(
-            PlacementRules.warnings(task.getPlacement()).stream(),
-            ContainerRules.warnings(task).stream())
+    return Stream.of(
+            PlacementRules.warnings(task.getPlacement()),
+            ContainerRules.warnings(task),
+            LikelyMistakes.in(spec))
+        .flatMap(List::stream)
         .toList();
   }
 

@@ -120,12 +120,6 @@ final class ServiceSpecRules {
           "replicas %s must be between 0 and %d",
           Long.toUnsignedString(replicated.getReplicas()), limits.replicasMax());
     }
-    if (spec.getTaskTemplate().getPlacement().getMaxReplicas() > 0 && Mode.of(spec).isPerNode()) {
-      throw invalid(
-          "replicas-max-per-node can only be used with replicated or replicated-job mode: %s is %s,"
-              + " which has one task on each node; leave it out",
-          spec.getName(), Mode.of(spec).text());
-    }
     if (Mode.of(spec).isJob()) {
       checkJob(spec);
     }
@@ -208,10 +202,6 @@ final class ServiceSpecRules {
     Durations.check(which + "-monitor", config.hasMonitor(), config.getMonitor());
     if (config.getFailureAction() == FailureAction.UNRECOGNIZED) {
       throw invalid("unknown %s-failure-action %d", which, config.getFailureActionValue());
-    }
-    if (which.equals("rollback")
-        && config.getFailureAction() == FailureAction.FAILURE_ACTION_ROLLBACK) {
-      throw invalid("rollback-failure-action cannot be rollback: use pause or continue");
     }
     if (config.getOrder() == UpdateOrder.UNRECOGNIZED) {
       throw invalid(

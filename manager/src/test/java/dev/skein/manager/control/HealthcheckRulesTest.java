@@ -47,7 +47,7 @@ class HealthcheckRulesTest {
       value = {
         "GRPC x; unknown kind of test 'GRPC'",
         "CMD; takes 1 to 1024 words, got 0",
-        "CMD-SHELL a b; takes 1 words, got 2",
+        "NONE a b; takes 0 words, got 2",
         "NONE x; takes 0 words",
         "HTTP health; invalid path 'health'",
         "HTTP /a 0; invalid port '0'",

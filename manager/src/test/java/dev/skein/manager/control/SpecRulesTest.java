@@ -121,18 +121,6 @@ class SpecRulesTest {
             "invalid memory reservation of 1024 bytes: must be at least 4MiB",
             task -> task.getResourcesBuilder().getReservationsBuilder().setMemoryBytes(1_024)),
         wrong(
-            "cpu limit 0.5 is below the reservation of 1.0",
-            task -> {
-              task.getResourcesBuilder().getLimitsBuilder().setNanoCpus(500_000_000);
-              task.getResourcesBuilder().getReservationsBuilder().setNanoCpus(1_000_000_000);
-            }),
-        wrong(
-            "memory limit of 4194304 bytes is below the reservation of 8388608 bytes",
-            task -> {
-              task.getResourcesBuilder().getLimitsBuilder().setMemoryBytes(4 << 20);
-              task.getResourcesBuilder().getReservationsBuilder().setMemoryBytes(8 << 20);
-            }),
-        wrong(
             "invalid pids limit -1",
             task -> task.getResourcesBuilder().getLimitsBuilder().setPids(-1)),
         wrong(

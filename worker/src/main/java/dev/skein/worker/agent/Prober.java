@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /// Runs the probes of health checks. Thread-safe. A probe blocks, so call it from a virtual thread.
 final class Prober {
@@ -54,7 +55,11 @@ final class Prober {
       return switch (test.getFirst()) {
         case "CMD" -> command(task.id(), runtime, words, timeout);
         case "CMD-SHELL" ->
-            command(task.id(), runtime, List.of(SHELL, "-c", String.join(" ", words)), timeout);
+            command(
+                task.id(),
+                runtime,
+                Stream.concat(Stream.of(SHELL, "-c"), words.stream()).toList(),
+                timeout);
         case "HTTP" ->
             sockets.http(target(task, words.subList(1, words.size())), words.getFirst(), timeout);
         case "TCP" -> sockets.tcp(target(task, words), timeout);

@@ -21,6 +21,7 @@ import dev.skein.worker.agent.MeshDriver;
 import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
+import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
@@ -121,6 +122,7 @@ public final class WorkerNode implements AutoCloseable {
     services.add(new JoinedNetworksService(networks));
     services.add(new VolumeService(runtimes.volumes()));
     services.add(images);
+    services.add(new NetworkDoctorService(networks));
     return services;
   }
 

@@ -13,6 +13,7 @@ public final class Catalogue {
       Stream.of(
               ProcessFaults.all(),
               NetworkFaults.all(),
+              OverlayFaults.all(),
               DiskFaults.all(),
               LogFaults.all(),
               ClockFaults.all(),

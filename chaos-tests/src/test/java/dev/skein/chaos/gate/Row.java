@@ -107,6 +107,9 @@ record Row(
                   1,
                   0)
               .costing(CALLS_TOO_SLOW),
+          row("a bridge is removed", "overlay.bridge", Target.FOLLOWER, 0, 0, PLAIN, 2, 1),
+          row("wrong FDB entries", "overlay.fdb", Target.FOLLOWER, 0, 0, PLAIN, 2, 0),
+          row("kill while connecting a task", "overlay.kill", Target.FOLLOWER, 0, 0, PLAIN, 3, 1),
           row("power cut of the leader", "power.cut", Target.LEADER, 500, 1500, PLAIN, 3, 1),
           row("power cut of all managers", "power.cut", Target.MANAGERS, 200, 500, PLAIN, 2, 0),
           row("the leader's disk fails", "disk.fail", Target.LEADER, 1500, 3000, PLAIN, 2, 1),

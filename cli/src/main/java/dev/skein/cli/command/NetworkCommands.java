@@ -31,7 +31,8 @@ final class NetworkCommands {
             new Entry("ls", List.of("list"), "List the networks", NetworkCommands::ls),
             new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
             new Entry("rm", List.of("remove"), "Remove networks", NetworkCommands::rm),
-            new Entry("prune", "Remove all unused networks", NetworkCommands::prune)));
+            new Entry("prune", "Remove all unused networks", NetworkCommands::prune),
+            new Entry("doctor", "Test the networks from node to node", NetworkDoctor::leaf)));
   }
 
   private static Leaf ls() {

@@ -33,6 +33,11 @@ final class SwarmCommands {
           "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
   private static final Flag POOL_MASK =
       Flag.uint("default-addr-pool-mask-length", "Length of the subnets' prefix").byDefault("24");
+  private static final Flag DATA_ADDRESS =
+      Flag.string(
+          "data-path-addr",
+          "string",
+          "Address or interface for the networks' traffic between nodes");
   private static final Flag DATA_PORT =
       Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
           .byDefault("4789");
@@ -88,6 +93,7 @@ final class SwarmCommands {
     return Leaf.of("[OPTIONS]", "Make this node the first manager of a new swarm.")
         .flags(
             ADVERTISE,
+            DATA_ADDRESS,
             LISTEN,
             AVAILABILITY,
             CERT_EXPIRY.byDefault("2160h0m0s"),
@@ -118,6 +124,7 @@ final class SwarmCommands {
       request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
     }
     arguments.copy("advertise-addr", request, "AdvertiseAddr");
+    arguments.copy("data-path-addr", request, "DataPathAddr");
     if (!again || availability != null) {
       request.addProperty("Availability", availability == null ? "active" : availability);
     }
@@ -157,6 +164,7 @@ final class SwarmCommands {
         .flags(
             Flag.string("token", "string", "Token of the swarm, from 'join-token'"),
             ADVERTISE,
+            DATA_ADDRESS,
             LISTEN,
             AVAILABILITY,
             EPHEMERAL,
@@ -175,6 +183,7 @@ final class SwarmCommands {
     String listen = arguments.text("listen-addr");
     request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
     arguments.copy("advertise-addr", request, "AdvertiseAddr");
+    arguments.copy("data-path-addr", request, "DataPathAddr");
     JsonArray remotes = new JsonArray();
     remotes.add(arguments.argument(0));
     request.add("RemoteAddrs", remotes);

@@ -13,11 +13,13 @@ import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.DiagnoseRequest;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.JoinedNetworksGrpc;
 import dev.skein.proto.v1.JoinedNetworksRequest;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
+import dev.skein.proto.v1.NetworkDoctorGrpc;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
@@ -47,6 +49,7 @@ final class NetworkRoutes {
   List<Route> routes() {
     return List.of(
         Route.of("GET", "/networks", this::list),
+        Route.of("GET", "/skein/v1/network-doctor", _ -> diagnose()),
         Route.of("POST", "/networks/create", this::create),
         Route.of("POST", "/networks/prune", this::prune),
         Route.of("GET", "/networks/{id}", this::inspect),
@@ -54,6 +57,11 @@ final class NetworkRoutes {
             "DELETE",
             "/networks/{id}",
             request -> new Response.Empty(204).at(remove(request.parameter("id")))));
+  }
+
+  private Response diagnose() throws StatusException {
+    var doctor = NetworkDoctorGrpc.newBlockingV2Stub(node.requireLocal());
+    return Response.json(ProtoJson.toJson(doctor.diagnose(DiagnoseRequest.getDefaultInstance())));
   }
 
   private Response list(Request request) throws StatusException, InterruptedException {

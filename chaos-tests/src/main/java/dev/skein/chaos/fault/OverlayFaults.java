@@ -1,0 +1,152 @@
+package dev.skein.chaos.fault;
+
+import com.google.gson.JsonObject;
+import dev.skein.chaos.lab.Cluster;
+import dev.skein.chaos.lab.Condition;
+import dev.skein.cli.client.TrialNetwork;
+import dev.skein.cli.format.Json;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.wiring.Underlay;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/// Damage to a node's overlay networks, which its daemon must repair. Each fault runs a network of
+/// its own beside the user's, and ends only when that carries packets again and has left nothing.
+final class OverlayFaults {
+
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+
+  /// For documentation only (RFC 5737), so no node has it.
+  private static final String NOWHERE = "203.0.113.1";
+
+  private final Site site;
+  private final TrialNetwork trial;
+  private final Path directory;
+  private final Namespace bridges;
+  private final List<Path> before;
+  private final Deadman deadman;
+
+  static List<Fault> all() {
+    return List.of(
+        fault(
+            "overlay.bridge",
+            "The bridges of the node's overlay networks are removed",
+            "Its tasks lose each other and the other nodes. The daemon must restore the bridges"
+                + " within seconds, without restarting a task.",
+            site -> new OverlayFaults(site).removeBridges()),
+        fault(
+            "overlay.fdb",
+            "The node's overlay networks forward to a wrong address",
+            "Every entry of its forwarding databases names a node that does not exist. The daemon"
+                + " must correct them within seconds.",
+            site -> new OverlayFaults(site).misdirect()),
+        fault(
+            "overlay.kill",
+            "The daemon is killed while it connects a task",
+            "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon must"
+                + " get the task connected and leave nothing half-made behind.",
+            site -> new OverlayFaults(site).killMidway()));
+  }
+
+  private static Fault fault(String name, String summary, String explanation, Fault.Action action) {
+    return new Fault(
+        name, summary, explanation, List.of(Need.LAB, Need.FILTER), false, List.of(), action);
+  }
+
+  private OverlayFaults(Site site) throws IOException {
+    var lab = site.lab();
+    if (lab.nodes().size() < 2) {
+      throw new NotNowException("overlay traffic needs two nodes");
+    }
+    this.site = site;
+    trial = new TrialNetwork("chaos-overlay-%08x".formatted(site.random().nextInt()));
+    try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
+      directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
+    }
+    bridges = new Namespace(directory.resolve("switch"));
+    before = namespaces();
+    var notAsked = lab.managers().size() > 1 ? site.member() : lab.workers().getFirst();
+    deadman =
+        site.arm(
+            List.of(
+                site.startCommand(),
+                lab.command(notAsked, "service", "rm", trial.name()),
+                lab.command(notAsked, "network", "rm", trial.name())));
+    lab.ask(
+        client -> {
+          // Another manager may have made a part of it, without an answer.
+          trial.remove(client);
+          trial.create(client, new JsonObject());
+          return trial;
+        });
+  }
+
+  private Injection removeBridges() throws IOException {
+    awaitTraffic();
+    bridges.ip(
+        bridges.links().stream()
+            .filter(name -> name.startsWith("br-"))
+            .map("link delete "::concat)
+            .toList());
+    return this::end;
+  }
+
+  private Injection misdirect() throws IOException {
+    awaitTraffic();
+    bridges.bridge(
+        bridges
+            .run("bridge", "fdb", "show")
+            .lines()
+            .filter(entry -> entry.contains(" dst "))
+            .map(entry -> "fdb replace " + entry.replaceFirst(" dst \\S+", " dst " + NOWHERE))
+            .toList());
+    return this::end;
+  }
+
+  private Injection killMidway() throws IOException {
+    site.lab()
+        .await("a task gets its namespace", PATIENCE, () -> !before.containsAll(namespaces()));
+    site.machine().kill();
+    site.machine().start();
+    return this::end;
+  }
+
+  private void end() throws IOException {
+    awaitTraffic();
+    site.lab().ask(trial::remove);
+    deadman.disarm();
+    site.lab()
+        .await(
+            "the task's namespace is removed",
+            PATIENCE,
+            () -> namespaces().size() <= before.size());
+  }
+
+  private void awaitTraffic() throws IOException {
+    site.lab()
+        .await(new Condition("the overlay network carries packets", _ -> silence()), PATIENCE);
+  }
+
+  private Optional<String> silence() throws IOException {
+    try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
+      var findings = TrialNetwork.findings(client);
+      var own = trial.own(findings);
+      return !own.isEmpty() && own.stream().allMatch(each -> Json.flag(each, "Passed"))
+          ? Optional.empty()
+          : Optional.of(findings.toString());
+    }
+  }
+
+  private List<Path> namespaces() throws IOException {
+    try (var files = Files.list(directory)) {
+      return files.filter(file -> file.toString().endsWith(".net")).toList();
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+  }
+}

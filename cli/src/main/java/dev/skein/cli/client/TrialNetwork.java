@@ -1,0 +1,54 @@
+package dev.skein.cli.client;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.skein.cli.format.Json;
+import dev.skein.model.Defaults;
+import java.io.IOException;
+import java.util.List;
+
+/// A temporary overlay network with an idle process on each node, for testing the ways between the
+/// nodes.
+///
+/// @param name of the network and of its service
+public record TrialNetwork(String name) {
+
+  /// The checks of the asked node, each with `Check`, `Passed` and `Detail`.
+  public static JsonArray findings(EngineClient node) throws IOException {
+    return Json.array(node.object("/skein/v1/network-doctor"), "Findings");
+  }
+
+  /// Creates the network with these driver options, and the service.
+  public void create(EngineClient manager, JsonObject options) throws IOException {
+    JsonObject network = new JsonObject();
+    network.addProperty("Name", name);
+    network.addProperty("Driver", "overlay");
+    network.add("Options", options);
+    manager.post("/networks/create", network);
+    String service =
+        """
+        {"Name": "%1$s", "Mode": {"Global": {}},
+         "TaskTemplate": {
+           "Runtime": "process", "Networks": [{"Target": "%1$s"}],
+           "ContainerSpec": {"Image": "%2$s", "Command": ["sleep", "3600"]}}}
+        """;
+    manager.post(
+        "/services/create",
+        JsonParser.parseString(service.formatted(name, Defaults.PROCESS_IMAGE)));
+  }
+
+  /// The findings about this network: one for each other node on which its task runs.
+  public List<JsonElement> own(JsonArray findings) {
+    return findings.asList().stream()
+        .filter(each -> Json.text(each, "Check").startsWith(name + " to "))
+        .toList();
+  }
+
+  /// Removes what [#create] has made; false if there was nothing.
+  public boolean remove(EngineClient manager) throws IOException {
+    manager.deleteIfPresent("/services/" + name);
+    return manager.deleteIfPresent("/networks/" + name);
+  }
+}

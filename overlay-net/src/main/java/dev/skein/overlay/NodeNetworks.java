@@ -324,9 +324,14 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   private void converge(boolean repair) {
-    var answer = unanswered.get();
-    if ((repair ? fabric.repair() : fabric.follow()) && answer != null) {
-      unanswered.compareAndSet(answer, null);
+    var answer = unanswered.getAndSet(null);
+    if (repair) {
+      fabric.repair();
+    } else {
+      fabric.follow();
+    }
+    // Also if a task's rules failed: one broken task must not hold up every drain.
+    if (answer != null) {
       answer.run();
     }
   }

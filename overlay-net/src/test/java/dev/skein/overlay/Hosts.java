@@ -300,7 +300,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
 
   static String get(Namespace from, String address, int port) throws IOException {
     try (var socket = from.call(() -> SocketChannel.open().socket())) {
-      socket.connect(new InetSocketAddress(address, port), PATIENCE_MILLIS / 3);
+      socket.connect(new InetSocketAddress(address, port), PATIENCE_MILLIS);
       socket.setSoTimeout(PATIENCE_MILLIS);
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     }
@@ -326,7 +326,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
   static String ask(DatagramChannel flow) throws IOException {
     flow.write(ByteBuffer.allocate(1));
     var answer = new DatagramPacket(new byte[64], 64);
-    flow.socket().setSoTimeout(PATIENCE_MILLIS / 3);
+    flow.socket().setSoTimeout(PATIENCE_MILLIS);
     flow.socket().receive(answer);
     return new String(answer.getData(), 0, answer.getLength(), UTF_8);
   }

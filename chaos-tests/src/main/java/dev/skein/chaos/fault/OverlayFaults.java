@@ -122,6 +122,11 @@ final class OverlayFaults {
     deadman.disarm();
     site.lab()
         .await(
+            "its tasks have ended on all nodes",
+            PATIENCE,
+            () -> site.lab().ask(client -> client.find("/networks/" + trial.name())).isEmpty());
+    site.lab()
+        .await(
             "the task's namespace is removed",
             PATIENCE,
             () -> namespaces().size() <= before.size());

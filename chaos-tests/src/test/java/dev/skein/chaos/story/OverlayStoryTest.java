@@ -62,7 +62,7 @@ class OverlayStoryTest {
     manager.ok(
         words(
             "service create -d --name caller --network shop --constraint node.role==manager"
-                + " --health-cmd ? --health-interval 1s --runtime process sh -c ? ?",
+                + " --health-cmd ? --health-interval 1s --process -- sh -c ? ?",
             "getent hosts web",
             CALLER,
             answers.toString()));

@@ -33,10 +33,9 @@ public record TrialNetwork(String name) {
          "TaskTemplate": {
            "Runtime": "process", "Networks": [{"Target": "%1$s"}],
            "ContainerSpec": {"Image": "%2$s", "Command": ["sleep", "3600"]}}}
-        """;
-    manager.post(
-        "/services/create",
-        JsonParser.parseString(service.formatted(name, Defaults.PROCESS_IMAGE)));
+        """
+            .formatted(name, Defaults.PROCESS_IMAGE);
+    manager.post("/services/create", JsonParser.parseString(service));
   }
 
   /// The findings about this network: one for each other node on which its task runs.

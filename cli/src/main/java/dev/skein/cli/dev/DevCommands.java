@@ -121,6 +121,10 @@ public final class DevCommands implements CommandProvider {
       out.println("  export SKEIN_HOST=" + host);
     }
     out.println("To remove it:         skein dev down");
+    if (!"root".equals(System.getProperty("user.name"))) {
+      out.println(
+          "Without root it runs processes only: no containers, overlay networks or kernel mesh.");
+    }
   }
 
   private static int count(Arguments arguments, String flag, long otherwise) {

@@ -163,27 +163,23 @@ public final class Fabric {
   }
 
   /// Applies what has changed. A part that fails holds up no other; see [#problems].
-  ///
-  /// @return whether the virtual IPs of all tasks follow the table
-  public boolean follow() {
+  public void follow() {
     if (!Files.exists(node.directory())) {
-      return true;
+      return;
     }
     var now = table.get();
     attempt(TABLE_FILE, () -> store(now));
     removeReleased();
     if (isUnused()) {
       attempt("removal", this::remove);
-      return true;
+      return;
     }
     attempt("host rules", () -> rules.apply(HostRules.of(node, now, records())));
     attempt("switch", () -> bridges.prune(sandboxes.values(), now));
-    var followed = true;
     for (var sandbox : sandboxes.values()) {
       attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
-      followed &= attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, false));
+      attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, false));
     }
-    return followed;
   }
 
   private boolean isUnused() {
@@ -193,9 +189,9 @@ public final class Fabric {
   }
 
   /// Like [#follow], but compares with the kernel, and so restores what others have changed.
-  public boolean repair() {
+  public void repair() {
     bridges.forget();
-    var followed = follow();
+    follow();
     var all = List.copyOf(sandboxes.values());
     if (!all.isEmpty()) {
       attempt("host rules", () -> rules.repair(HostRules.of(node, table.get(), records())));
@@ -207,7 +203,6 @@ public final class Fabric {
       var sandbox = all.get(turn);
       attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, true));
     }
-    return followed;
   }
 
   private void repairUplinks(List<Sandbox> all) throws IOException {

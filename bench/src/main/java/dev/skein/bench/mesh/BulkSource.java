@@ -11,12 +11,13 @@ import java.nio.channels.SocketChannel;
 
 /// Sends bytes to every client as fast as it reads them, and measures the rate.
 @RealTime
-final class BulkSource implements Closeable {
+public final class BulkSource implements Closeable {
   private static final int CHUNK_BYTES = 256 * 1024;
 
   private final ServerSocketChannel server;
 
-  BulkSource(Namespace host, int port) throws IOException {
+  /// Starts to serve on a port of a namespace.
+  public BulkSource(Namespace host, int port) throws IOException {
     server = host.call(ServerSocketChannel::open);
     server.bind(new InetSocketAddress(port));
 
@@ -24,7 +25,7 @@ final class BulkSource implements Closeable {
   }
 
   /// Megabytes a second over one connection during `seconds`.
-  static double megabytesPerSecond(Namespace from, InetSocketAddress to, int seconds)
+  public static double megabytesPerSecond(Namespace from, InetSocketAddress to, int seconds)
       throws IOException {
     var buffer = ByteBuffer.allocateDirect(CHUNK_BYTES);
     try (var channel = from.call(() -> SocketChannel.open(to))) {

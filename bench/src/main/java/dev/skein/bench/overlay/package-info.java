@@ -1,0 +1,5 @@
+/// Measures overlay networks.
+@NullMarked
+package dev.skein.bench.overlay;
+
+import org.jspecify.annotations.NullMarked;

@@ -103,7 +103,12 @@ final class AccessStoryTest {
 
   /// Services within a daemon, which no port serves.
   private static final Set<String> LOCAL =
-      Set.of("skein.v1.Images", "skein.v1.Containers", "skein.v1.Volumes");
+      Set.of(
+          "skein.v1.Images",
+          "skein.v1.Containers",
+          "skein.v1.Volumes",
+          "skein.v1.JoinedNetworks",
+          "skein.v1.NetworkDoctor");
 
   @Test
   void eachRpcIsOpenToTheRolesThatItIsForAndToNobodyElse() throws Exception {

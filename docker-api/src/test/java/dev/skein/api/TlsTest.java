@@ -1,14 +1,23 @@
 package dev.skein.api;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.api.http.HttpServer;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.api.http.Router;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
@@ -26,6 +35,7 @@ class TlsTest {
   private TestAuthority ours;
   private TestAuthority theirs;
   private ApiFixture api;
+  private ApiConfig.Tls tls;
   private InetSocketAddress address;
 
   @BeforeEach
@@ -33,13 +43,13 @@ class TlsTest {
     ours = new TestAuthority("ours");
     theirs = new TestAuthority("theirs");
     ours.issue("server").write(directory, "server");
-    api =
-        ApiFixture.withTls(
-            new ApiConfig.Tls(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                Files.writeString(directory.resolve("ca.pem"), ours.pem()),
-                directory.resolve("server.pem"),
-                directory.resolve("server.key")));
+    tls =
+        new ApiConfig.Tls(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            Files.writeString(directory.resolve("ca.pem"), ours.pem()),
+            directory.resolve("server.pem"),
+            directory.resolve("server.key"));
+    api = ApiFixture.withTls(tls);
     var bound = api.api.tlsAddress();
     if (bound == null) {
       throw new AssertionError("not listening over TLS");
@@ -62,6 +72,33 @@ class TlsTest {
     socket.setEnabledProtocols(new String[] {protocol});
     socket.startHandshake();
     return HttpClientSocket.of(socket);
+  }
+
+  @Test
+  void anUpgradedConnectionAnswersAfterItsInputHasEnded() throws Exception {
+    Response.Dialogue count =
+        (source, sink) -> {
+          var total = 0;
+          for (var bytes = source.read(); !bytes.isEmpty(); bytes = source.read()) {
+            total += bytes.size();
+          }
+          sink.write((total + " bytes\n").getBytes(UTF_8));
+        };
+    var router =
+        new Router(
+            List.of(Route.of("POST", "/count", _ -> new Response.Upgraded("text/plain", count))));
+    try (var server = new HttpServer(ApiLimits.DEFAULT, router, Map.of());
+        var socket = ours.clientContext(ours.issue("client")).getSocketFactory().createSocket()) {
+      socket.connect(server.listenTls(tls));
+      socket
+          .getOutputStream()
+          .write("POST /count HTTP/1.1\r\nUpgrade: tcp\r\n\r\n".getBytes(UTF_8));
+      var answer = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+      assertThat(answer.readLine()).startsWith("HTTP/1.1 101");
+      socket.getOutputStream().write(new byte[1_000_000]);
+      socket.shutdownOutput();
+      assertThat(answer.lines()).endsWith("", "1000000 bytes");
+    }
   }
 
   @Test

@@ -9,6 +9,7 @@ import dev.skein.manager.control.EventLog;
 import dev.skein.manager.control.Mutations;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.dispatch.DispatcherService;
+import dev.skein.manager.dispatch.exec.ExecBroker;
 import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.loop.ControlLoop;
 import dev.skein.manager.loop.Planners;
@@ -122,11 +123,13 @@ public final class ManagerNode implements AutoCloseable {
             logs,
             stats,
             leaderAbsence::isLong);
+    var execs = new ExecBroker(store::state, dispatcher::send);
     this.duties =
         List.of(
             new Planning(ids),
             stats,
             dispatcher,
+            execs,
             new RoleFollower(store, roster),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     this.services =
@@ -135,6 +138,8 @@ public final class ManagerNode implements AutoCloseable {
                 store, raft::isLeader, leader, config.clock(), config.random()),
             new MembershipService(store, raft, roster, keyring, raft::isLeader, leader),
             dispatcher,
+            execs,
+            execs.relay(),
             new ControlService(
                 store,
                 mutations,

@@ -32,15 +32,9 @@ public final class Daemon implements AutoCloseable {
     DurableFile.createDirectories(files.root());
     lock = DaemonLock.take(files.lock());
     try {
+      var workers = new LocalWorkers(options, files, openFiles, version);
       var control = new SwitchedChannel();
-      node =
-          new NodeLifecycle(
-              options,
-              files,
-              new LocalWorkers(options, files, openFiles, version),
-              control,
-              random,
-              die);
+      node = new NodeLifecycle(options, files, workers, control, random, die);
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
               .withLimits(ApiLimits.DEFAULT.withMaxConnections(openFiles.apiConnections()));
@@ -54,6 +48,7 @@ public final class Daemon implements AutoCloseable {
                 node,
                 SystemClock.WALL,
                 random);
+        workers.listening();
       } catch (IOException | RuntimeException e) {
         node.close();
         throw e;

@@ -2,6 +2,7 @@ package dev.skein.node;
 
 import dev.skein.api.ApiConfig;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.worker.runtime.DockerSocket;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param hostname the node's name in the swarm
 /// @param labels engine labels, for placement
 /// @param genericResources resources besides CPU and memory, for reservations
+/// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param forceNewCluster whether a manager with a damaged log goes on alone with the intact part
 /// @param programs directories to search for tasks' programs, after the system's
 public record DaemonOptions(
@@ -24,5 +26,6 @@ public record DaemonOptions(
     String hostname,
     Map<String, String> labels,
     List<GenericResource> genericResources,
+    DockerSocket.Mode dockerSocket,
     boolean forceNewCluster,
     List<Path> programs) {}

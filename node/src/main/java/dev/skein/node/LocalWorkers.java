@@ -7,10 +7,13 @@ import dev.skein.worker.WorkerConfig;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.ManagerConnector;
+import dev.skein.worker.runtime.DockerSocket;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /// Creates this machine's workers and describes the machine.
 final class LocalWorkers {
@@ -19,6 +22,7 @@ final class LocalWorkers {
   private final DaemonFiles files;
   private final OpenFiles openFiles;
   private final String version;
+  private final CompletableFuture<Path> socket = new CompletableFuture<>();
   private final NodeDescriber describer;
 
   LocalWorkers(DaemonOptions options, DaemonFiles files, OpenFiles openFiles, String version) {
@@ -29,6 +33,11 @@ final class LocalWorkers {
     this.describer =
         new NodeDescriber(
             version, options.hostname(), options.labels(), options.genericResources(), List.of());
+  }
+
+  /// Tells workers that the daemon's socket exists, so that containers can mount it.
+  void listening() {
+    socket.complete(options.socket());
   }
 
   /// This machine without its runtimes, for when no worker runs.
@@ -59,6 +68,7 @@ final class LocalWorkers {
             options.labels(),
             options.genericResources(),
             options.programs(),
+            new DockerSocket(options.dockerSocket(), socket),
             SystemClock.STEADY,
             SystemClock.NANOS,
             new SecureRandom()),

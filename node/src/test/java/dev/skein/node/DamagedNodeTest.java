@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.state.ratis.RaftNode;
+import dev.skein.worker.runtime.DockerSocket;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -100,7 +101,15 @@ final class DamagedNodeTest {
   private Daemon start(Path data) throws IOException {
     return new Daemon(
         new DaemonOptions(
-            root.resolve("s.sock"), null, data, "n1", Map.of(), List.of(), false, List.of()),
+            root.resolve("s.sock"),
+            null,
+            data,
+            "n1",
+            Map.of(),
+            List.of(),
+            DockerSocket.Mode.NEVER,
+            false,
+            List.of()),
         "test",
         () -> {
           throw new AssertionError("the daemon failed");

@@ -69,6 +69,10 @@ public final class Runtimes implements AutoCloseable {
     return byName().values();
   }
 
+  ProcessRuntime processes() {
+    return processes;
+  }
+
   /// Ends and removes all tasks of a daemon that is gone for good, and everything else it left on
   /// the machine.
   public void purge() throws IOException {

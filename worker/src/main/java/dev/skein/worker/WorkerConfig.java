@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.worker.runtime.DockerSocket;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -26,6 +27,7 @@ import java.util.random.RandomGenerator;
 /// @param genericResources the node's resources besides CPU and memory
 /// @param programs directories where tasks of the process runtime find programs, after the system's
 ///     own
+/// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param clock dates events and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 public record WorkerConfig(
@@ -42,6 +44,7 @@ public record WorkerConfig(
     Map<String, String> labels,
     List<GenericResource> genericResources,
     List<Path> programs,
+    DockerSocket dockerSocket,
     InstantSource clock,
     LongSupplier nanoTime,
     RandomGenerator random) {

@@ -19,6 +19,8 @@ import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.ManagerConnector;
 import dev.skein.worker.agent.MeshDriver;
 import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.engine.ContainerNetworks;
+import dev.skein.worker.engine.NodeEngine;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
@@ -61,6 +63,7 @@ public final class WorkerNode implements AutoCloseable {
   private final LocalServer local;
   private final NodeDescriber describer;
   private final ImageService images;
+  private final NodeEngine engine;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
@@ -98,6 +101,14 @@ public final class WorkerNode implements AutoCloseable {
             config.labels(),
             config.genericResources(),
             runtimes.all());
+    engine =
+        new NodeEngine(
+            config.directory().resolve("one-off"),
+            runtimes.containers(),
+            runtimes.processes(),
+            new ContainerNetworks(networks, this::describeAnew),
+            config.dockerSocket(),
+            config.clock());
     takeover =
         Thread.ofPlatform()
             .name("worker-takeover")
@@ -120,6 +131,7 @@ public final class WorkerNode implements AutoCloseable {
   private List<BindableService> localServices() {
     var services = new ArrayList<BindableService>();
     services.add(new JoinedNetworksService(networks));
+    services.addAll(engine.services());
     services.add(new VolumeService(runtimes.volumes()));
     services.add(images);
     services.add(new NetworkDoctorService(networks));
@@ -135,6 +147,7 @@ public final class WorkerNode implements AutoCloseable {
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
       var address = config.address().getHostAddress();
+      engine.load();
       var made =
           new Agent(
               new AgentConfig(
@@ -154,6 +167,7 @@ public final class WorkerNode implements AutoCloseable {
               listener);
       networks.start();
       agent.complete(made);
+      engine.attach(made);
       made.start();
     } catch (IOException e) {
       agent.completeExceptionally(e);
@@ -170,9 +184,14 @@ public final class WorkerNode implements AutoCloseable {
     var before = mesh.status().failed().keySet();
     var status = mesh.apply(table);
     if (!status.failed().keySet().equals(before)) {
-      tell(present -> present.describe(description()));
+      describeAnew();
     }
     return status;
+  }
+
+  /// Under a lock, so that an older description can't overtake a newer one.
+  private synchronized void describeAnew() {
+    tell(now -> now.describe(description()));
   }
 
   private void meshLetGo(String taskId) {
@@ -224,7 +243,7 @@ public final class WorkerNode implements AutoCloseable {
     while (!closed) {
       LockSupport.parkNanos(DESCRIBE_PERIOD.toNanos());
       if (!closed) {
-        tell(present -> present.describe(description()));
+        describeAnew();
         images.relieveDisk();
       }
     }
@@ -234,6 +253,7 @@ public final class WorkerNode implements AutoCloseable {
   public NodeDescription description() {
     var description = describer.describe().toBuilder();
     networks.describe(description);
+    engine.describe(description);
     // Sorted, because the managers store every description that differs from the last.
     new TreeMap<>(
             mesh.status().failed().entrySet().stream()

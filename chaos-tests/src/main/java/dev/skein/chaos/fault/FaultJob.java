@@ -210,7 +210,7 @@ public final class FaultJob {
           client -> {
             var query = Query.of("/services", name).path("/logs").with("stderr", "true");
             try (var body = client.stream(query.with("tail", "3").toString()).body()) {
-              var frames = new LogFrames(body, false);
+              var frames = new LogFrames(body);
               for (var frame = frames.next();
                   frame != null && text.length() < WORDS_MAX;
                   frame = frames.next()) {

@@ -327,7 +327,7 @@ final class SimulatedWorker {
         case AgentEffect.ManagersChanged ignored -> {}
         case AgentEffect.NodeChanged ignored -> {}
         case AgentEffect.Subscribe ignored -> {}
-        case AgentEffect.Unsubscribe ignored -> {}
+        case AgentEffect.Unsubscribe _, AgentEffect.ServeExec _ -> {}
       }
     }
     setAlarm();

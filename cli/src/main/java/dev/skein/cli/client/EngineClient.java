@@ -1,5 +1,7 @@
 package dev.skein.cli.client;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
@@ -9,6 +11,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Optional;
@@ -162,6 +165,20 @@ public final class EngineClient implements Closeable {
     }
     return new Stream(response.contentType(), response.body());
   }
+
+  /// Sends a POST after which the connection carries bytes both ways, until this client is closed.
+  public Duplex duplex(String target) throws IOException {
+    HttpConnection.Response response = send("POST", target, null);
+    if (response.status() >= 400) {
+      throw refusal(response);
+    }
+    return new Duplex(response.body(), requireNonNull(connection).sending());
+  }
+
+  /// A connection's two directions, each for a thread of its own.
+  ///
+  /// @param sent closing it tells the daemon that nothing more comes
+  public record Duplex(InputStream received, OutputStream sent) {}
 
   /// An answer that is read while the daemon writes it.
   ///

@@ -2,6 +2,7 @@ package dev.skein.cli.client;
 
 import java.io.BufferedInputStream;
 import java.io.Closeable;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -41,7 +42,7 @@ final class HttpConnection implements Closeable {
   static HttpConnection open(Endpoint endpoint, @Nullable TlsFiles tls) throws IOException {
     // Not a type switch: linking one takes several milliseconds at each start.
     if (endpoint instanceof Endpoint.Unix(String path)) {
-      // The simple streams of the JDK's channels suffice: nothing here is concurrent.
+
       SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(path));
       return new HttpConnection(
           channel, Channels.newInputStream(channel), Channels.newOutputStream(channel));
@@ -142,6 +143,26 @@ final class HttpConnection implements Closeable {
       keepAlive = false;
     }
     return new Response(code, contentType, body, keepAlive, index);
+  }
+
+  /// The sending side of a connection that the daemon has taken over. Closing it leaves the
+  /// receiving side open. Another thread may read meanwhile.
+  OutputStream sending() {
+    return new FilterOutputStream(out) {
+      @Override
+      public void write(byte[] bytes, int offset, int length) throws IOException {
+        this.out.write(bytes, offset, length);
+      }
+
+      @Override
+      public void close() throws IOException {
+        if (transport instanceof SocketChannel channel) {
+          channel.shutdownOutput();
+        } else {
+          ((Socket) transport).shutdownOutput();
+        }
+      }
+    };
   }
 
   String readLine() throws IOException {

@@ -22,15 +22,12 @@ public final class LogFrames {
   public static final int FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
   private static final int HEADER_BYTES = 8;
-  private static final int RAW_BYTES = 32 * 1024;
 
   private final InputStream in;
-  private final boolean raw;
 
-  /// @param raw whether the stream has no frames, like a terminal's
-  public LogFrames(InputStream in, boolean raw) {
+  /// Reads frames from the stream.
+  public LogFrames(InputStream in) {
     this.in = in;
-    this.raw = raw;
   }
 
   /// One frame.
@@ -42,11 +39,6 @@ public final class LogFrames {
 
   /// The next frame, or null if the stream ended after a complete one.
   public @Nullable Frame next() throws IOException {
-    if (raw) {
-      byte[] some = new byte[RAW_BYTES];
-      int count = in.read(some);
-      return count < 0 ? null : new Frame(STDOUT, java.util.Arrays.copyOf(some, count));
-    }
     byte[] header = in.readNBytes(HEADER_BYTES);
     if (header.length == 0) {
       return null;

@@ -31,6 +31,9 @@ final class CommandTree {
                 "chaos",
                 "Hurt a cluster on purpose, and see what it keeps",
                 () -> CommandTree.provided("chaos")),
+            new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
+            new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
+            new Entry("stats", "Show what tasks use", Stats::everyTask),
             new Entry("top", "Show what nodes and services use", Stats::cluster),
             new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
             new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
@@ -49,9 +52,9 @@ final class CommandTree {
       case "run" -> "'skein service create', or a job: '--mode replicated-job'";
       case "inspect" -> "'skein service inspect', 'skein node inspect' or 'skein task inspect'";
       case "ls", "list" -> "'skein service ls' or 'skein node ls'";
-      case "logs" -> "'skein service logs SERVICE'";
+
       case "scale", "create", "update", "rollback", "rm" -> "'skein service " + word + "'";
-      case "stats" -> "'skein top'";
+
       case "stop", "kill" -> "'skein service scale SERVICE=0' or 'skein service rm SERVICE'";
       case "init", "join", "leave" -> "'skein swarm " + word + "'";
       case "images" -> "'skein image ls'";

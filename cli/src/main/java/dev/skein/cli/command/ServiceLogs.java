@@ -58,21 +58,20 @@ final class ServiceLogs {
     try (EngineClient client = context.client();
         EngineClient names = context.client()) {
       String path;
-      boolean tty;
+
       try {
         JsonObject service = ServiceCommands.get(client, reference);
         path = "/services/" + Json.text(service, "ID");
-        tty = Json.flag(service, "Spec.TaskTemplate.ContainerSpec.TTY");
+
       } catch (ApiException e) {
         if (e.status() != 404) {
           throw e;
         }
         JsonObject task = task(client, reference);
         path = "/tasks/" + Json.text(task, "ID");
-        tty = Json.flag(task, "Spec.ContainerSpec.TTY");
       }
       Query query = query(context, arguments, path);
-      LogFrames frames = new LogFrames(client.stream(query.toString()).body(), tty);
+      LogFrames frames = new LogFrames(client.stream(query.toString()).body());
       Writer writer = new Writer(context, arguments, names);
       LogFrames.Frame frame = frames.next();
       while (frame != null && writer.write(frame)) {

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.ExitCode;
@@ -11,11 +12,12 @@ import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/// `skein service stats`, `skein node top` and `skein top`: tables redrawn until `^C` on a
-/// terminal, and printed once elsewhere.
+/// `skein stats`, `skein service stats`, `skein node top` and `skein top`: tables redrawn until
+/// `^C` on a terminal, and printed once elsewhere.
 final class Stats {
   private static final long PERIOD_NANOS = 2_000_000_000;
   private static final double NANOS_PER_CPU = 1e9;
@@ -40,6 +42,12 @@ final class Stats {
     List<Listing> of(JsonObject answer);
   }
 
+  /// Asks the daemon and builds the tables.
+  @FunctionalInterface
+  private interface Screen {
+    List<Listing> from(EngineClient client) throws IOException;
+  }
+
   static Leaf service() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
@@ -55,6 +63,37 @@ final class Stats {
                     arguments,
                     Query.of("/skein/v1/services", arguments.argument(0)).path("/stats").toString(),
                     answer -> List.of(tasks(answer), services(answer))));
+  }
+
+  static Leaf everyTask() {
+    return Leaf.of("[OPTIONS] [SERVICE...]", "Show what tasks use now, on all nodes.")
+        .flags(NO_STREAM, Filters.FORMAT.byDefault("table"))
+        .arguments(0, Integer.MAX_VALUE)
+        .naming(Naming.SERVICES)
+        .examples("skein stats", "skein stats --no-stream web db")
+        .does(
+            (context, arguments) ->
+                show(
+                    context,
+                    arguments,
+                    client -> List.of(tasks(tasksOf(client, arguments.positional())))));
+  }
+
+  /// The tasks of these services, or else of all nodes.
+  private static JsonObject tasksOf(EngineClient client, List<String> services) throws IOException {
+    List<Query> sources = new ArrayList<>();
+    services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
+    if (services.isEmpty()) {
+      client.each(
+          "/nodes", node -> sources.add(Query.of("/skein/v1/nodes", Json.text(node, "ID"))));
+    }
+    JsonArray tasks = new JsonArray();
+    for (Query source : sources) {
+      tasks.addAll(Json.array(client.object(source.path("/stats").toString()), "Tasks"));
+    }
+    JsonObject all = new JsonObject();
+    all.add("Tasks", tasks);
+    return all;
   }
 
   static Leaf node() {
@@ -95,8 +134,13 @@ final class Stats {
                     answer -> List.of(nodes(answer), services(answer))));
   }
 
-  /// A custom format prints only the first table, as a template fits one kind of row.
   private static int run(CommandContext context, Arguments arguments, String path, Tables tables)
+      throws IOException {
+    return show(context, arguments, client -> tables.of(client.object(path)));
+  }
+
+  /// A custom format prints only the first table, as a template fits one kind of row.
+  private static int show(CommandContext context, Arguments arguments, Screen screen)
       throws IOException {
     String format = arguments.text("format");
     boolean plain = format == null || format.isEmpty() || format.equals("table");
@@ -106,7 +150,7 @@ final class Stats {
     }
     try (EngineClient client = context.client()) {
       while (true) {
-        List<Listing> shown = tables.of(client.object(path));
+        List<Listing> shown = screen.from(client);
         StringBuilder text = new StringBuilder(live ? "\u001b[H\u001b[J" : "");
         for (Listing table : plain ? shown : shown.subList(0, 1)) {
           text.append(table == shown.getFirst() ? "" : "\n").append(table.render(format, false));

@@ -1,5 +1,7 @@
 package dev.skein.cli.daemon;
 
+import static java.util.Objects.requireNonNullElse;
+
 import dev.skein.api.ApiConfig;
 import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.Endpoint;
@@ -19,6 +21,7 @@ import dev.skein.node.FailFast;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.state.ratis.RatisLogging;
 import dev.skein.worker.GenericResources;
+import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -29,6 +32,7 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -73,6 +77,13 @@ public final class DaemonCommand implements CommandProvider {
                 "kind=value",
                 "What the node has for services to reserve: a number (ssd=3), or one by its name"
                     + " (gpu=uuid-1)"),
+            Flag.choice(
+                "docker-socket",
+                "When containers that bind /var/run/docker.sock get this daemon's socket; by"
+                    + " default if the machine has none",
+                "auto",
+                "always",
+                "never"),
             Flag.bool(
                 "force-new-cluster",
                 "If this manager's log is damaged or not all there, go on with what is left of it,"
@@ -122,8 +133,22 @@ public final class DaemonCommand implements CommandProvider {
         hostname(arguments),
         labels(arguments),
         genericResources(arguments),
+        dockerSocket(context, arguments),
         arguments.is("force-new-cluster"),
         programs(context));
+  }
+
+  private static DockerSocket.Mode dockerSocket(CommandContext context, Arguments arguments) {
+    var mode =
+        requireNonNullElse(
+            arguments.text("docker-socket"),
+            context.environment().getOrDefault("SKEIN_DOCKER_SOCKET", "auto"));
+    try {
+      return DockerSocket.Mode.valueOf(mode.toUpperCase(Locale.ROOT));
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(
+          "invalid SKEIN_DOCKER_SOCKET \"" + mode + "\": give auto, always or never");
+    }
   }
 
   /// The launcher's directory, so that tasks can run `skein whoami` without an installation.

@@ -4,6 +4,7 @@ import static io.netty.handler.codec.http.HttpHeaderNames.CONNECTION;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_LENGTH;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_TYPE;
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
+import static io.netty.handler.codec.http.HttpHeaderNames.UPGRADE;
 import static io.netty.handler.codec.http.HttpHeaderNames.USER_AGENT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -12,6 +13,7 @@ import io.grpc.Context;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.DefaultHttpContent;
 import io.netty.handler.codec.http.DefaultHttpResponse;
@@ -47,6 +49,7 @@ final class Exchange implements Runnable {
   private final String registryAuth;
   private final ByteString body;
   private final boolean keepAlive;
+  private final boolean asksUpgrade;
   private final Context.CancellableContext context = Context.ROOT.withCancellation();
 
   private final ReentrantLock lock = new ReentrantLock();
@@ -61,6 +64,7 @@ final class Exchange implements Runnable {
     this.version = head.protocolVersion();
     this.isOwnClient = head.headers().get(USER_AGENT, "").startsWith("skein");
     this.registryAuth = head.headers().get("X-Registry-Auth", "");
+    this.asksUpgrade = head.headers().contains(UPGRADE);
     this.keepAlive = HttpUtil.isKeepAlive(head);
     this.body = body;
   }
@@ -123,6 +127,7 @@ final class Exchange implements Runnable {
           sendWhole(text.status(), "text/plain; charset=utf-8", text.body(), text.headers());
       case Response.Empty empty -> sendWhole(empty.status(), "", "", headers);
       case Response.Stream stream -> sendStream(stream);
+      case Response.Upgraded upgraded -> upgrade(upgraded);
     }
   }
 
@@ -197,7 +202,32 @@ final class Exchange implements Runnable {
         });
   }
 
+  private void upgrade(Response.Upgraded upgraded) {
+    var head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
+    server.headers().forEach((name, value) -> head.headers().set(name, value));
+    head.headers().set(CONTENT_TYPE, upgraded.contentType());
+    if (asksUpgrade) {
+      head.setStatus(HttpResponseStatus.SWITCHING_PROTOCOLS);
+      head.headers().set(CONNECTION, "Upgrade").set(UPGRADE, "tcp");
+    }
+    try (var raw = RawConnection.after(head, channel)) {
+      context.call(
+          () -> {
+            upgraded.dialogue().hold(raw, bytes -> writeInTurn(Unpooled.wrappedBuffer(bytes)));
+            return null;
+          });
+    } catch (Exception e) {
+      if (!clientGone) {
+        LOG.warn("the upgraded connection {} broke off: {}", uri, e.toString());
+      }
+    }
+  }
+
   private void write(byte[] bytes) throws IOException, InterruptedException {
+    writeInTurn(new DefaultHttpContent(Unpooled.wrappedBuffer(bytes)));
+  }
+
+  private void writeInTurn(Object part) throws IOException, InterruptedException {
     lock.lock();
     try {
       while (!clientGone && !channel.isWritable()) {
@@ -209,7 +239,7 @@ final class Exchange implements Runnable {
     if (clientGone) {
       throw new IOException("the client is gone");
     }
-    var _ = channel.writeAndFlush(new DefaultHttpContent(Unpooled.wrappedBuffer(bytes)));
+    channel.writeAndFlush(part).addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
   }
 
   private void addCommonHeaders(HttpResponse response) {

@@ -2,6 +2,7 @@ package dev.skein.api.http;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.util.Map;
 
@@ -25,6 +26,23 @@ public sealed interface Response {
 
   /// A body of unknown length. The headers are sent at once, before the first byte.
   record Stream(String contentType, Body body) implements Response {}
+
+  /// Takes the connection over for bytes in both directions, then closes it. Docker calls this
+  /// hijacking.
+  record Upgraded(String contentType, Dialogue dialogue) implements Response {}
+
+  /// Uses an upgraded connection, on the request's virtual thread.
+  @FunctionalInterface
+  interface Dialogue {
+    void hold(Source source, Sink sink) throws Exception;
+  }
+
+  /// The bytes that a client sends. The client waits while nobody reads them.
+  @FunctionalInterface
+  interface Source {
+    /// Blocks for the next bytes; empty once the client has closed its side.
+    ByteString read() throws InterruptedException;
+  }
 
   /// Produces a stream's bytes on the request's virtual thread.
   @FunctionalInterface

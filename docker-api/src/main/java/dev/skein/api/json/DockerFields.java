@@ -2,6 +2,9 @@ package dev.skein.api.json;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonPrimitive;
+import com.google.protobuf.Descriptors.Descriptor;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ExecConfig;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
@@ -48,6 +51,13 @@ final class DockerFields {
   private static Set<String> lower(String... names) {
     return Set.of(
         Arrays.stream(names).map(name -> name.toLowerCase(Locale.ROOT)).toArray(String[]::new));
+  }
+
+  /// Whether the message describes a node's container or a command in it. Docker has many more
+  /// options for these than Skein, and none may be dropped.
+  static boolean isOfContainers(Descriptor message) {
+    return message.getFile().equals(ContainerInfo.getDescriptor().getFile())
+        || message.equals(ExecConfig.getDescriptor());
   }
 
   static boolean isKnown(String message, String field) {

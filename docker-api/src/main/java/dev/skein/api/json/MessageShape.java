@@ -72,6 +72,12 @@ record MessageShape(List<Field> fields, Map<String, Field> byName) {
     }
   }
 
+  /// The list that stands for the whole message, or null. Protobuf has no lists in maps or lists.
+  static @Nullable Field elements(Descriptor descriptor) {
+    var shape = of(descriptor);
+    return shape.fields.size() == 1 ? shape.byName.get("elements") : null;
+  }
+
   static MessageShape of(Descriptor descriptor) {
     return SHAPES.computeIfAbsent(descriptor, MessageShape::compute);
   }
@@ -89,7 +95,8 @@ record MessageShape(List<Field> fields, Map<String, Field> byName) {
       }
       var camel = field.getJsonName();
       var name = Character.toUpperCase(camel.charAt(0)) + camel.substring(1);
-      var shape = new Field(field, name, ALWAYS.contains(field.getFullName()));
+      var always = ALWAYS.contains(field.getFullName()) || DockerFields.isOfContainers(descriptor);
+      var shape = new Field(field, name, always);
       fields.add(shape);
       byName.put(name.toLowerCase(Locale.ROOT), shape);
     }

@@ -114,7 +114,10 @@ public final class ProtoJson {
       case Timestamp time -> new JsonPrimitive(rfc3339(time));
       case Duration duration ->
           new JsonPrimitive(duration.getSeconds() * NANOS_PER_SECOND + duration.getNanos());
-      case Message message -> toJson(message);
+      case Message message -> {
+        var elements = MessageShape.elements(message.getDescriptorForType());
+        yield elements == null ? toJson(message) : fieldToJson(message, elements);
+      }
       default -> throw new AssertionError("no JSON for " + value.getClass());
     };
   }

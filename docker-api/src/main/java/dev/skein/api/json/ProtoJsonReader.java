@@ -62,6 +62,9 @@ final class ProtoJsonReader {
     if (DockerFields.isKnown(message, name)) {
       throw badRequest(path + " is not supported yet: leave it out (got " + shown(value) + ")");
     }
+    if (DockerFields.isOfContainers(builder.getDescriptorForType())) {
+      throw badRequest(path + " is not supported: leave it out (got " + shown(value) + ")");
+    }
     if (!ignoresUnknown) {
       throw badRequest("unknown field " + path + ": leave it out or check its spelling");
     }
@@ -151,7 +154,12 @@ final class ProtoJsonReader {
       return duration(value, path);
     }
     var nested = builder.newBuilderForField(field);
-    read(object(value, path), nested, path);
+    var elements = MessageShape.elements(type);
+    if (elements == null) {
+      read(object(value, path), nested, path);
+    } else if (!value.isJsonNull()) {
+      readField(elements.descriptor(), value, nested, path);
+    }
     return nested.build();
   }
 

@@ -10,19 +10,26 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
+import dev.skein.proto.v1.Filter;
 import io.grpc.Context;
 import io.grpc.StatusException;
+import io.grpc.stub.BlockingClientCall;
+import java.io.IOException;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// `/events`: changes to the swarm's objects, as a stream of JSON objects. Besides Docker's
-/// parameters, `afterIndex` resumes after the event with that `index`.
+/// `/events`: changes to the swarm's objects and this node's containers, as a stream of JSON
+/// objects. Besides Docker's parameters, `afterIndex` resumes after the event with that `index`.
 final class EventRoutes {
   private static final long NANOS_PER_SECOND = 1_000_000_000;
   private static final Timestamp LONG_PAST = Timestamp.newBuilder().setSeconds(1).build();
@@ -65,23 +72,72 @@ final class EventRoutes {
       throw badRequest("'since' is after 'until': swap them");
     }
     // Skein's own client gets the refusal, so that it can ask a manager.
-    if (!request.isDockers() || node.info().getControlAvailable()) {
+    if (!request.isDockers()
+        || (node.info().getControlAvailable() && !isAboutContainers(events.build()))) {
       refuseEarly(events.build());
     }
-    return new Response.Stream(
-        "application/json",
+    Response.Body swarm =
         sink -> {
-          if (!awaitManager(until)) {
-            return;
+          if (awaitManager(until)) {
+            copy(control.stream().events(events.build()), _ -> true, sink);
           }
-          var happened = control.stream().events(events.build());
-          for (var event = happened.read(); event != null; event = happened.read()) {
-            sink.write((json(event) + "\n").getBytes(UTF_8));
-          }
-        });
+        };
+    return new Response.Stream(
+        "application/json", request.isDockers() ? withContainers(events.build(), swarm) : swarm);
   }
 
-  /// Keeps the stream silent until this node is a manager: other nodes have no events.
+  /// Adds the events of this node's containers. Who wants only these doesn't depend on a leader.
+  private Response.Body withContainers(EventsRequest events, Response.Body swarm)
+      throws StatusException, InterruptedException {
+    var local = node.local();
+    if (local == null) {
+      return swarm;
+    }
+    var happened = ContainersGrpc.newBlockingV2Stub(local).events(events);
+    happened.read();
+    Response.Body containers =
+        sink -> copy(happened, ContainerFilters.ofEvents(events.getFiltersList()), sink);
+    return isAboutContainers(events)
+        ? containers
+        : sink -> writeAll(List.of(containers, swarm), sink);
+  }
+
+  private static boolean isAboutContainers(EventsRequest events) {
+    return events
+        .getFiltersList()
+        .contains(Filter.newBuilder().setName("type").addValues("container").build());
+  }
+
+  /// Returns when all have ended, or one has failed; the request's end then cancels the others.
+  private static void writeAll(List<Response.Body> bodies, Response.Sink sink)
+      throws InterruptedException, ExecutionException {
+    var writers =
+        new ExecutorCompletionService<Response.Body>(
+            Context.currentContextExecutor(Thread::startVirtualThread));
+    for (var body : bodies) {
+      var _ =
+          writers.submit(
+              () -> {
+                body.writeTo(sink);
+                return body;
+              });
+    }
+    for (var left = bodies.size(); left > 0; left--) {
+      writers.take().get();
+    }
+  }
+
+  private static void copy(
+      BlockingClientCall<?, Event> events, Predicate<Event> wanted, Response.Sink sink)
+      throws StatusException, InterruptedException, IOException {
+    for (var event = events.read(); event != null; event = events.read()) {
+      if (wanted.test(event)) {
+        sink.write((json(event) + "\n").getBytes(UTF_8));
+      }
+    }
+  }
+
+  /// Waits until this node is a manager: other nodes have no events of the swarm.
   ///
   /// @return false if the client goes or the stream's end time passes first
   private boolean awaitManager(@Nullable Timestamp until) throws InterruptedException {
@@ -115,7 +171,14 @@ final class EventRoutes {
     json.addProperty("Type", event.getType());
     json.addProperty("Action", event.getAction());
     json.add("Actor", actor);
-    json.addProperty("scope", "swarm");
+    var isLocal = event.getType().equals("container");
+    json.addProperty("scope", isLocal ? "local" : "swarm");
+    if (isLocal) {
+      // Older clients read these.
+      json.addProperty("status", event.getAction());
+      json.addProperty("id", event.getActorId());
+      json.addProperty("from", event.getAttributesOrDefault("image", ""));
+    }
     var time = event.getTime();
     json.addProperty("time", time.getSeconds());
     json.addProperty("timeNano", time.getSeconds() * NANOS_PER_SECOND + time.getNanos());

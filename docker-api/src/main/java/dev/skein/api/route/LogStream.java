@@ -8,10 +8,12 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Failures;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
+import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.ObjectKind;
 import io.grpc.StatusException;
+import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -26,7 +28,7 @@ import java.util.regex.Pattern;
 final class LogStream {
   static final byte STDOUT = 1;
   static final byte STDERR = 2;
-  private static final byte SYSTEM_ERROR = 3;
+  static final byte SYSTEM_ERROR = 3;
   private static final int FRAME_HEADER_BYTES = 8;
   private static final int MAX_WARNINGS = 100;
   private static final Pattern TAIL = Pattern.compile("-?[0-9]{1,9}");
@@ -43,7 +45,7 @@ final class LogStream {
   Response handle(Request request) throws StatusException {
     var options = options(request);
     // Fail now if the object is missing: a started stream can't change its status.
-    control.get(kind, request.parameter("id"));
+    var framed = !hasTerminal(control.get(kind, request.parameter("id"))) || !request.isDockers();
     var logs =
         LogsRequest.newBuilder()
             .setRef(request.parameter("id"))
@@ -55,8 +57,9 @@ final class LogStream {
     var warnAtOnce = request.flag("warnings");
     var stream = control.stream();
     return new Response.Stream(
-        contentType(request.version()),
-        sink -> {
+        contentType(request.version(), framed),
+        client -> {
+          Response.Sink sink = framed ? client : frames -> client.write(unframed(frames));
           var warnings = new LinkedHashSet<String>();
           try {
             var parts = stream.logs(logs);
@@ -79,19 +82,28 @@ final class LogStream {
         });
   }
 
+  private static boolean hasTerminal(GetResponse found) {
+    var spec =
+        found.hasTaskDetail()
+            ? found.getTaskDetail().getSpec()
+            : found.getObject().getService().getSpec().getTaskTemplate();
+    return spec.getContainerSpec().getTty();
+  }
+
   private static void writeWarnings(Response.Sink sink, Set<String> warnings) throws Exception {
     if (!warnings.isEmpty()) {
       sink.write(frame(SYSTEM_ERROR, "incomplete log stream: " + String.join("; ", warnings)));
     }
   }
 
-  private static String contentType(ApiVersion version) {
-    return version.compareTo(ApiVersion.MULTIPLEXED_STREAM) >= 0
+  /// @param framed false for the output of a terminal
+  static String contentType(ApiVersion version, boolean framed) {
+    return framed && version.compareTo(ApiVersion.MULTIPLEXED_STREAM) >= 0
         ? "application/vnd.docker.multiplexed-stream"
         : "application/vnd.docker.raw-stream";
   }
 
-  private static LogOptions options(Request request) {
+  static LogOptions options(Request request) {
     var options =
         LogOptions.newBuilder()
             .setFollow(request.flag("follow"))
@@ -122,6 +134,17 @@ final class LogStream {
       throw badRequest("invalid 'tail' value '" + text + "', expected a number of lines or all");
     }
     return Long.parseLong(text);
+  }
+
+  /// The payloads of whole frames: a terminal's output has no frames.
+  static byte[] unframed(byte[] frames) {
+    var payloads = new ByteArrayOutputStream();
+    for (var at = 0; at < frames.length; ) {
+      var length = ByteBuffer.wrap(frames).getInt(at + FRAME_HEADER_BYTES - Integer.BYTES);
+      payloads.write(frames, at + FRAME_HEADER_BYTES, length);
+      at += FRAME_HEADER_BYTES + length;
+    }
+    return payloads.toByteArray();
   }
 
   static byte[] frame(byte stream, String text) {

@@ -102,6 +102,15 @@ final class Queries {
     return Version.newBuilder().setIndex(Long.parseLong(text)).build();
   }
 
+  /// A whole number; null if absent.
+  static @Nullable Integer integer(Request request, String name) {
+    var text = request.query(name);
+    if (text != null && !text.matches("-?[0-9]{1,9}")) {
+      throw badRequest("invalid '" + name + "' value '" + text + "', expected a number");
+    }
+    return text == null ? null : Integer.valueOf(text);
+  }
+
   /// Unix seconds with an optional fraction; null if absent.
   static @Nullable Timestamp time(Request request, String name) {
     var text = request.query(name);

@@ -26,8 +26,10 @@ public final class RouteTable {
       RandomGenerator random) {
     var client = new ControlClient(control, node, config.limits().callTimeout());
     var host = Host.read();
+    var containers = new LocalContainers(node, random);
+    var inventory = new Inventory(containers, node, clock);
     return Stream.of(
-            new SystemRoutes(config, client, node, host, clock).routes(),
+            new SystemRoutes(config, client, node, inventory, host, clock).routes(),
             new SwarmRoutes(client, node).routes(),
             new NodeRoutes(client, node).routes(),
             new NetworkRoutes(client, node, clock).routes(),
@@ -37,6 +39,9 @@ public final class RouteTable {
             new RegistryRoutes(node).routes(),
             new ConfigRoutes(client, Kinds.CONFIG).routes(),
             new ConfigRoutes(client, Kinds.SECRET).routes(),
+            new ContainerRoutes(containers, node, host, new ServiceNames(random), clock).routes(),
+            inventory.routes(),
+            new ExecRoutes(containers, node, client, control).routes(),
             new EventRoutes(client, node, clock).routes(),
             new StatsRoutes(client).routes(),
             new VolumeRoutes(node).routes(),

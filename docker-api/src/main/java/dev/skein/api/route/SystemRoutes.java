@@ -25,14 +25,21 @@ final class SystemRoutes {
   private final LocalNode node;
   private final SwarmInfo swarmInfo;
   private final Host host;
+  private final Inventory inventory;
   private final InstantSource clock;
 
   SystemRoutes(
-      ApiConfig config, ControlClient control, LocalNode node, Host host, InstantSource clock) {
+      ApiConfig config,
+      ControlClient control,
+      LocalNode node,
+      Inventory inventory,
+      Host host,
+      InstantSource clock) {
     this.config = config;
     this.node = node;
     this.swarmInfo = new SwarmInfo(control, node);
     this.host = host;
+    this.inventory = inventory;
     this.clock = clock;
   }
 
@@ -116,6 +123,10 @@ final class SystemRoutes {
     }
     for (var text : List.of("Driver", "LoggingDriver", "CgroupDriver", "IndexServerAddress")) {
       json.addProperty(text, "");
+    }
+    if (json.getAsJsonObject("Runtimes").has("container")) {
+      json.addProperty("Driver", "overlayfs");
+      inventory.count(json);
     }
     json.addProperty("LiveRestoreEnabled", true);
     json.addProperty("Debug", false);

@@ -3,6 +3,8 @@ package dev.skein.manager.auth;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.DispatcherGrpc;
+import dev.skein.proto.v1.ExecGrpc;
+import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
 import java.util.Map;
 
@@ -15,10 +17,18 @@ enum AccessPolicy {
 
   private static final Map<String, AccessPolicy> BY_SERVICE =
       Map.of(
-          CertificateAuthorityGrpc.SERVICE_NAME, ANYONE,
-          DispatcherGrpc.SERVICE_NAME, MEMBERS,
-          ControlGrpc.SERVICE_NAME, MANAGERS,
-          MembershipGrpc.SERVICE_NAME, MANAGERS);
+          CertificateAuthorityGrpc.SERVICE_NAME,
+          ANYONE,
+          DispatcherGrpc.SERVICE_NAME,
+          MEMBERS,
+          ExecRelayGrpc.SERVICE_NAME,
+          MEMBERS,
+          ExecGrpc.SERVICE_NAME,
+          MANAGERS,
+          ControlGrpc.SERVICE_NAME,
+          MANAGERS,
+          MembershipGrpc.SERVICE_NAME,
+          MANAGERS);
 
   static boolean allows(String serviceName, Caller caller) {
     var policy = BY_SERVICE.get(serviceName);

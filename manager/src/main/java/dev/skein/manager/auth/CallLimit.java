@@ -11,7 +11,7 @@ import java.util.Map;
 /// without a certificate. Managers forward their clients' calls and have no limit. Thread-safe.
 final class CallLimit {
 
-  /// A worker has one session and at most 200 log streams.
+  /// A worker has one session, at most 200 log streams and 128 commands.
   static final int WORKER = 512;
 
   /// A joining node makes one call at a time, and an address may have 128 connections.

@@ -19,6 +19,7 @@ import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.time.InstantSource;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -84,6 +85,15 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     if (ended != null) {
       ended.close(notLeading(), trailers());
     }
+  }
+
+  /// Sends to a node's agent. Completes with false if it has no session, and perhaps never if this
+  /// manager stops leading.
+  public CompletableFuture<Boolean> send(String to, DispatcherMessage message) {
+    var current = loop;
+    return current == null
+        ? CompletableFuture.completedFuture(false)
+        : CompletableFuture.supplyAsync(() -> current.send(to, message), current::execute);
   }
 
   private Status notLeading() {

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -31,6 +32,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -70,6 +72,8 @@ public final class Agent implements AutoCloseable {
   private NodeDescription description;
   private Instant connectAt;
   private boolean stopping;
+  private Consumer<Node> nodeListeners;
+  private BiConsumer<String, Channel> invitations = (_, _) -> {};
   private volatile @Nullable ManagerSession session;
   private volatile @Nullable Duration period;
   private volatile boolean closed;
@@ -96,6 +100,7 @@ public final class Agent implements AutoCloseable {
     this.network = network;
     this.mesh = mesh;
     this.listener = listener;
+    nodeListeners = listener::nodeChanged;
     this.description = description;
     files = new TaskFiles(new MemoryDirectories(config.nodeId()));
     runner =
@@ -140,6 +145,22 @@ public final class Agent implements AutoCloseable {
           perform(effects);
           runner.watchAdopted();
         });
+  }
+
+  /// Sets who answers the leader's invitations to run a command. It must not block. Call this
+  /// before [#start].
+  public void onExec(BiConsumer<String, Channel> handler) {
+    invitations = handler;
+  }
+
+  /// Adds a listener for this node's own object. It must not block. Call this before [#start].
+  public void onNode(Consumer<Node> another) {
+    nodeListeners = nodeListeners.andThen(another);
+  }
+
+  /// One of the node's current tasks.
+  public @Nullable WorkerTask task(String id) {
+    return tasks.get(id);
   }
 
   /// Starts to look for a manager and to run tasks.
@@ -317,7 +338,7 @@ public final class Agent implements AutoCloseable {
           }
         }
         case AgentEffect.ManagersChanged(var managers) -> managersChanged(managers);
-        case AgentEffect.NodeChanged(var node) -> listener.nodeChanged(node);
+        case AgentEffect.NodeChanged(var node) -> nodeListeners.accept(node);
         case AgentEffect.Subscribe(var subscription) -> {
           var open = session;
           if (open != null) {
@@ -325,6 +346,12 @@ public final class Agent implements AutoCloseable {
           }
         }
         case AgentEffect.Unsubscribe(var id) -> logs.unsubscribe(id);
+        case AgentEffect.ServeExec(var invitation) -> {
+          var open = session;
+          if (open != null) {
+            invitations.accept(invitation, open.channel());
+          }
+        }
       }
     }
   }

@@ -201,6 +201,7 @@ public final class AgentCore {
               .getTaskIdsList()
               .forEach(id -> ofTask(id, new TaskEvent.Drained(), now));
       case LOG_SUBSCRIPTION -> effects.add(new AgentEffect.Subscribe(message.getLogSubscription()));
+      case EXEC_INVITATION -> effects.add(new AgentEffect.ServeExec(message.getExecInvitation()));
       case LOG_UNSUBSCRIPTION ->
           effects.add(
               new AgentEffect.Unsubscribe(message.getLogUnsubscription().getSubscriptionId()));

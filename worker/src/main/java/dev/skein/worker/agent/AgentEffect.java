@@ -47,4 +47,7 @@ public sealed interface AgentEffect {
 
   /// End a log subscription.
   record Unsubscribe(String subscriptionId) implements AgentEffect {}
+
+  /// Calls the leader, which has a command to run in a task.
+  record ServeExec(String invitation) implements AgentEffect {}
 }

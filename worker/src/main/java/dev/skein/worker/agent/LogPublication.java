@@ -1,17 +1,15 @@
 package dev.skein.worker.agent;
 
 import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
-import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
-import dev.skein.worker.runtime.log.LogStream;
 import io.grpc.Channel;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
@@ -19,7 +17,6 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -277,7 +274,7 @@ final class LogPublication {
       }
       if (started) {
         try {
-          return runtime.logs(taskId, options());
+          return runtime.logs(taskId, LogOptions.of(subscription.getOptions()));
         } catch (NoSuchFileException e) {
           // There is no log: the task ended before it was started, or was removed just now.
           return null;
@@ -289,23 +286,6 @@ final class LogPublication {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(LOOK_AGAIN_MS));
     }
     return null;
-  }
-
-  private dev.skein.worker.runtime.log.LogOptions options() {
-    LogOptions asked = subscription.getOptions();
-    var streams = EnumSet.noneOf(LogStream.class);
-    if (asked.getStdout()) {
-      streams.add(LogStream.STDOUT);
-    }
-    if (asked.getStderr()) {
-      streams.add(LogStream.STDERR);
-    }
-    return new dev.skein.worker.runtime.log.LogOptions(
-        asked.getFollow(),
-        Math.toIntExact(Math.clamp(asked.getTail(), -1, Integer.MAX_VALUE)),
-        asked.hasSince() ? Times.instant(asked.getSince()) : null,
-        asked.hasUntil() ? Times.instant(asked.getUntil()) : null,
-        streams);
   }
 
   private void put(LogLine line) {

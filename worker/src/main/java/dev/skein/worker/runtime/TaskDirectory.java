@@ -74,6 +74,11 @@ public record TaskDirectory(Path path) {
     return path.resolve("times");
   }
 
+  /// The FIFO of a container with a standard input.
+  public Path stdin() {
+    return path.resolve("stdin");
+  }
+
   public Path work() {
     return path.resolve("work");
   }
@@ -190,6 +195,13 @@ public record TaskDirectory(Path path) {
   /// Records the processes, before the task's first one executes its command.
   public void noteStarted(Started started) throws IOException {
     Files.writeString(status(), started.line());
+  }
+
+  /// Forgets the exit of a container that starts again.
+  public void forgetExit() throws IOException {
+    if (hasEnded()) {
+      Files.writeString(exit(), RUNNING);
+    }
   }
 
   /// Records the exit atomically.

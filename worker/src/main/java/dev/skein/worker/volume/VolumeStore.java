@@ -174,7 +174,7 @@ public final class VolumeStore {
   }
 
   /// Removes a volume with its data unless tasks have it, and returns those tasks.
-  List<String> removeUnlessUsed(String name) throws IOException {
+  public List<String> removeUnlessUsed(String name) throws IOException {
     return exclusively(
         name,
         () -> {

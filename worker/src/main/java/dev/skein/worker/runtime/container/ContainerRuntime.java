@@ -25,7 +25,6 @@ import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
-import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.runtime.os.ProcFs;
@@ -84,6 +83,7 @@ public final class ContainerRuntime implements TaskRuntime {
   private final Map<String, ContainerTask> tasks = new ConcurrentHashMap<>();
   private final VolumeStore volumes;
   private final Leftovers leftovers;
+  private final ContainerAccess access;
   private final AtomicLong joined = new AtomicLong();
   private @Nullable ImageStore images;
 
@@ -106,6 +106,7 @@ public final class ContainerRuntime implements TaskRuntime {
     logs = new LogKeeper(config.logs(), clock);
     services = new ContainerTask.Services(engine, containment, logs, clock, closed);
     volumes = new VolumeStore(config.volumes(), clock);
+    access = new ContainerAccess(this, services, tasks);
     leftovers = new Leftovers(tasksDirectory, services, volumes);
   }
 
@@ -132,6 +133,11 @@ public final class ContainerRuntime implements TaskRuntime {
   public static ContainerRuntime open(ContainerRuntimeConfig config, InstantSource clock)
       throws IOException {
     return new ContainerRuntime(config, clock);
+  }
+
+  /// The way of the node's API into containers.
+  public ContainerAccess access() {
+    return access;
   }
 
   /// The node's volumes.
@@ -202,25 +208,46 @@ public final class ContainerRuntime implements TaskRuntime {
     }
     // An earlier daemon may have prepared it.
     remove(spec.id());
-    var options = OciSpec.options(spec);
     var whole = OciSpec.merge(spec, image);
     try {
       directory.create(new SpecFile(bootId, whole), 0, 0);
       var files = engine.files(spec.id(), image.snapshot());
-      var user =
-          ContainerUser.resolve(
-              whole.user() == null ? "" : whole.user(), options.spec().getGroupsList(), files);
-      var copyUp = new CopyUp(volumes, ContainerUser.layers(files), directory.work());
-      var mounts = new TaskMounts(spec.id(), OciSpec.options(whole).spec(), copyUp);
-      prepared.put(spec.id(), new Prepared(image, user, files, mounts));
+      furnish(whole, image, files);
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       remove(spec.id());
       throw e;
     }
   }
 
+  /// Prepares a one-off container. One that has ended keeps its files and its log.
+  void prepareOneOff(TaskSpec spec, Image image) throws RuntimeRejection, IOException {
+    if (tasks.containsKey(spec.id())) {
+      engine.removeButFiles(spec.id());
+      furnish(OciSpec.merge(spec, image), image, engine.files(spec.id()));
+    } else {
+      fetched.put(spec.id(), image);
+      prepare(spec);
+    }
+  }
+
+  private void furnish(TaskSpec whole, Image image, List<Mount> files)
+      throws RuntimeRejection, IOException {
+    var options = OciSpec.options(whole);
+    var user =
+        ContainerUser.resolve(
+            whole.user() == null ? "" : whole.user(), options.spec().getGroupsList(), files);
+    var copyUp = new CopyUp(volumes, ContainerUser.layers(files), directory(whole.id()).work());
+    var mounts = new TaskMounts(whole.id(), options.spec(), copyUp);
+    prepared.put(whole.id(), new Prepared(image, user, files, mounts));
+  }
+
   @Override
   public RunningTask start(TaskSpec spec) throws RuntimeRejection, IOException {
+    return start(spec, List.of());
+  }
+
+  /// @param size the rows and columns of its terminal, or empty
+  RunningTask start(TaskSpec spec, List<Integer> size) throws RuntimeRejection, IOException {
     var ready = prepared.remove(spec.id());
     if (ready == null) {
       throw new IOException("task " + spec.id() + " was not prepared");
@@ -229,31 +256,29 @@ public final class ContainerRuntime implements TaskRuntime {
     var whole = OciSpec.merge(spec, ready.image);
     var log = follow(directory, spec);
     try {
-      var options = OciSpec.options(whole);
+      var options = access.withSocket(OciSpec.options(whole));
       var made = OciSpec.of(whole, ready.user, "/skein/" + group(daemonId) + "/" + spec.id());
       ready.mounts.apply(
           made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
+      ContainerCommand.setSize(made.getAsJsonObject("process"), size);
+      var streams = ContainerTask.streams(directory, options.spec());
       var pid =
-          engine.create(
-              spec.id(),
-              ready.image.name(),
-              made,
-              ready.files,
-              directory.log().resolve(LogStream.STDOUT.fileName()),
-              directory.log().resolve(LogStream.STDERR.fileName()));
+          engine.create(spec.id(), ready.image.name(), made, streams.addAllRootfs(ready.files));
       ready.mounts.verify(pid);
       var main = ProcFs.stat(pid).map(ProcessStat::id).orElseGet(() -> new ProcessId(pid, 0));
       // With the ports that it has by now.
       new SpecFile(bootId, whole).write(directory.spec());
+      directory.forgetExit();
       directory.noteStarted(new TaskDirectory.Started(main, main));
       var task = new ContainerTask(whole, directory, pid, log, services);
       var unknown = started(task);
       tasks.put(spec.id(), task);
+      access.listener().started(task.view());
       task.watch(unknown);
       return task.view();
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       logs.end(log);
-      engine.remove(spec.id());
+      engine.retire(spec.id());
       throw e;
     }
   }
@@ -301,6 +326,7 @@ public final class ContainerRuntime implements TaskRuntime {
         }
       }
     }
+    found.keySet().removeIf(ContainerAccess::isOneOff);
     Thread.ofVirtual().name("container-leftovers").start(leftovers::sweep);
     return found;
   }
@@ -384,7 +410,10 @@ public final class ContainerRuntime implements TaskRuntime {
       }
     }
     leftovers.remove(directory);
-    tasks.remove(taskId);
+    var removed = tasks.remove(taskId);
+    if (removed != null) {
+      access.listener().removed(removed.view());
+    }
   }
 
   /// Ends and removes all containers of this daemon, its images and its namespace. Call nothing
@@ -423,7 +452,7 @@ public final class ContainerRuntime implements TaskRuntime {
     }
   }
 
-  private ContainerTask find(String taskId) throws NoSuchFileException {
+  ContainerTask find(String taskId) throws NoSuchFileException {
     var task = tasks.get(taskId);
     if (task == null) {
       throw new NoSuchFileException("task " + taskId + " is not on this node");
@@ -431,7 +460,7 @@ public final class ContainerRuntime implements TaskRuntime {
     return task;
   }
 
-  private TaskDirectory directory(String taskId) {
+  TaskDirectory directory(String taskId) {
     return new TaskDirectory(tasksDirectory.resolve(taskId));
   }
 }

@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.containerd.CreateTaskRequest;
 import dev.skein.containerd.ProcessRequest;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskDirectory;
@@ -8,8 +10,11 @@ import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
+import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
+import dev.skein.worker.runtime.os.Pipe;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -84,6 +89,22 @@ final class ContainerTask {
     return new RunningTask(spec, pid, startedAt, exit.copy());
   }
 
+  /// As [#view], for frequent callers: each copy of the future would stay in memory until the end.
+  RunningTask sharedView() {
+    return new RunningTask(spec, pid, startedAt, exit);
+  }
+
+  /// A container's streams: its log's files, and a FIFO if it has a standard input.
+  static CreateTaskRequest.Builder streams(TaskDirectory directory, ContainerSpec spec)
+      throws IOException {
+    Files.deleteIfExists(directory.stdin());
+    return CreateTaskRequest.newBuilder()
+        .setTerminal(spec.getTty())
+        .setStdin(spec.getOpenStdin() ? Pipe.makeFifo(directory.stdin()).toString() : "")
+        .setStdout(directory.log().resolve(LogStream.STDOUT.fileName()).toString())
+        .setStderr(directory.log().resolve(LogStream.STDERR.fileName()).toString());
+  }
+
   /// Takes over a container of an earlier daemon, which may have died before it started it.
   ///
   /// @param damage why it can't continue and must be ended, or null
@@ -122,7 +143,7 @@ final class ContainerTask {
         return false;
       }
       // By then all that it wrote is in the log.
-      services.engine().remove(id());
+      services.engine().retire(id());
       services.logs().end(log);
       exit.complete(how);
       return true;

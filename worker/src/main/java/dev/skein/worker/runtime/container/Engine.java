@@ -116,8 +116,21 @@ final class Engine implements AutoCloseable {
         .getMountsList();
   }
 
+  /// The files that a container has.
+  List<Mount> files(String id) throws IOException {
+    var request =
+        SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(id).build();
+    return containerd()
+        .call(
+            "snapshots.v1.Snapshots/Mounts",
+            request,
+            MountsResponse.getDefaultInstance(),
+            Containerd.SOON)
+        .getMountsList();
+  }
+
   /// Makes a container and its first process, which waits for [#start], and returns its number.
-  int create(String id, String image, JsonObject spec, List<Mount> files, Path stdout, Path stderr)
+  int create(String id, String image, JsonObject spec, CreateTaskRequest.Builder task)
       throws IOException {
     containerd()
         .run(
@@ -135,18 +148,13 @@ final class Engine implements AutoCloseable {
     return containerd()
         .call(
             "tasks.v1.Tasks/Create",
-            CreateTaskRequest.newBuilder()
-                .setContainerId(id)
-                .addAllRootfs(files)
-                .setStdout(stdout.toString())
-                .setStderr(stderr.toString())
-                .build(),
+            task.setContainerId(id).build(),
             PidResponse.getDefaultInstance(),
             Containerd.LATER)
         .getPid();
   }
 
-  private static Any any(String type, JsonObject json) {
+  static Any any(String type, JsonObject json) {
     return Any.newBuilder()
         .setTypeUrl(SPEC + type)
         .setValue(ByteString.copyFrom(json.toString(), StandardCharsets.UTF_8))
@@ -243,6 +251,28 @@ final class Engine implements AutoCloseable {
 
   /// Removes whatever containerd has of a task: its processes, its files, its container.
   void remove(String id) throws IOException {
+    removeButFiles(id);
+    unlessGone(
+        "snapshots.v1.Snapshots/Remove",
+        SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(id).build());
+  }
+
+  /// Makes room for a new container on the same files.
+  void removeButFiles(String id) throws IOException {
+    removeProcesses(id);
+    unlessGone("containers.v1.Containers/Delete", IdRequest.newBuilder().setId(id).build());
+  }
+
+  /// Removes what an ended container needs no more. A one-off container may start again.
+  void retire(String id) throws IOException {
+    if (ContainerAccess.isOneOff(id)) {
+      removeProcesses(id);
+    } else {
+      remove(id);
+    }
+  }
+
+  private void removeProcesses(String id) throws IOException {
     var process = ProcessRequest.newBuilder().setContainerId(id).build();
     kill(process, Signal.KILL, true);
     try {
@@ -253,10 +283,6 @@ final class Engine implements AutoCloseable {
       }
     }
     unlessGone("tasks.v1.Tasks/Delete", process);
-    unlessGone("containers.v1.Containers/Delete", IdRequest.newBuilder().setId(id).build());
-    unlessGone(
-        "snapshots.v1.Snapshots/Remove",
-        SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(id).build());
   }
 
   private void unlessGone(String method, Message request) throws IOException {

@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime.log;
 
+import dev.skein.model.Times;
 import java.time.Instant;
+import java.util.EnumSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +33,23 @@ public record LogOptions(
     if (streams.isEmpty()) {
       throw new IllegalArgumentException("no log stream chosen: use stdout, stderr or both");
     }
+  }
+
+  /// The options that a client asked for.
+  public static LogOptions of(dev.skein.proto.v1.LogOptions asked) {
+    var streams = EnumSet.noneOf(LogStream.class);
+    if (asked.getStdout()) {
+      streams.add(LogStream.STDOUT);
+    }
+    if (asked.getStderr()) {
+      streams.add(LogStream.STDERR);
+    }
+    return new LogOptions(
+        asked.getFollow(),
+        Math.toIntExact(Math.clamp(asked.getTail(), -1, Integer.MAX_VALUE)),
+        asked.hasSince() ? Times.instant(asked.getSince()) : null,
+        asked.hasUntil() ? Times.instant(asked.getUntil()) : null,
+        streams);
   }
 
   /// These options with another tail.

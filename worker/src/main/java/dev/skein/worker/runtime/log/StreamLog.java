@@ -9,6 +9,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +38,10 @@ final class StreamLog {
 
   private static final int SCAN_BYTES = LogEntry.PART_BYTES_MAX;
 
+  /// How far a [RawReader] may be behind before the log drops its head all the same.
+  static final long HELD_BYTES_MAX = 1L << 30;
+
+  private final Set<AtomicLong> held = new HashSet<>();
   private final Path file;
   private final LogPolicy policy;
   private final ArrivalIndex index;
@@ -49,6 +56,22 @@ final class StreamLog {
 
   Path file() {
     return file;
+  }
+
+  /// Keeps the log from the returned position on, which the caller advances.
+  synchronized AtomicLong hold(long from) {
+    var position = new AtomicLong(Math.max(from, index.head()));
+    held.add(position);
+    return position;
+  }
+
+  /// False once the log has dropped something after the position.
+  synchronized boolean isHeld(AtomicLong position) {
+    return held.contains(position);
+  }
+
+  synchronized void release(AtomicLong position) {
+    held.remove(position);
   }
 
   /// Records new output; true if there was any.
@@ -94,7 +117,14 @@ final class StreamLog {
   private void drop(long size) throws IOException {
     var linux = Linux.available();
     if (linux.isPresent() && size <= MAX_LOGICAL_BYTES) {
-      var newHead = lineStart(size - policy.keptBytes(), size);
+      held.removeIf(position -> size - position.get() > HELD_BYTES_MAX);
+      var newHead =
+          held.stream()
+              .mapToLong(AtomicLong::get)
+              .reduce(lineStart(size - policy.keptBytes(), size), Math::min);
+      if (newHead <= index.head()) {
+        return;
+      }
       try {
         linux.get().punchHole(file, 0, newHead);
         index.moveHead(newHead);
@@ -107,6 +137,7 @@ final class StreamLog {
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.truncate(0);
     }
+    held.clear();
     index.reset();
     truncations++;
     rewrites++;

@@ -126,7 +126,7 @@ public final class Linux {
   }
 
   @SuppressWarnings("restricted") // Binding C functions is what this class is for.
-  private static MethodHandle bind(
+  static MethodHandle bind(
       Linker linker, String name, FunctionDescriptor descriptor, Linker.Option... options) {
     var symbol =
         linker
@@ -255,7 +255,7 @@ public final class Linux {
     }
   }
 
-  private long call(String what, Call call) throws IOException {
+  long call(String what, Call call) throws IOException {
     try (var arena = Arena.ofConfined()) {
       var state = arena.allocate(Linker.Option.captureStateLayout());
       var result = call.invoke(state);
@@ -271,7 +271,7 @@ public final class Linux {
   }
 
   @FunctionalInterface
-  private interface Call {
+  interface Call {
     long invoke(MemorySegment state) throws Throwable;
   }
 

@@ -100,22 +100,24 @@ final class Launcher {
     cgroups.forEach(cgroup -> command.add(cgroup.toString()));
     command.add(workdir.toString());
     command.addAll(OwnNetwork.enter(directory, tools.shell()));
-    var builder = builder(command, environment(spec, account), account, spec.command());
+    var builder = builder(command, environment(spec, account), account, spec.command(), false);
     return await(Priority.start(builder), spec.id());
   }
 
-  /// Starts a command in the context of a running task, as a child of the daemon in its own
+  /// Prepares a command in the context of a running task, as a child of the daemon in its own
   /// session. Both output streams share one pipe.
   ///
   /// @param marks variables that distinguish its processes from the task's own
-  Process join(
+  /// @param terminal whether its standard input becomes its controlling terminal
+  ProcessBuilder joining(
       TaskSpec spec,
       TaskDirectory directory,
       UserAccount account,
       List<Path> cgroups,
       Path workdir,
       Map<String, String> marks,
-      List<String> program)
+      List<String> program,
+      boolean terminal)
       throws IOException {
     var command = new ArrayList<String>();
     command.addAll(List.of(tools.shell().toString(), "-c", JOIN, "join"));
@@ -125,7 +127,7 @@ final class Launcher {
     command.addAll(OwnNetwork.enter(directory, tools.shell()));
     var environment = environment(spec, account);
     environment.putAll(marks);
-    return Priority.start(builder(command, environment, account, program));
+    return builder(command, environment, account, program, terminal);
   }
 
   /// Adds the program to the command, with its environment, session and user.
@@ -133,7 +135,8 @@ final class Launcher {
       List<String> command,
       Map<String, String> environment,
       UserAccount account,
-      List<String> program) {
+      List<String> program,
+      boolean terminal) {
     var builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.directory(Path.of("/").toFile());
     builder.redirectInput(Path.of("/dev/null").toFile());
@@ -145,7 +148,8 @@ final class Launcher {
       names.append(" ${").append(name).append('}');
     }
     command.addAll(List.of(tools.env().toString(), "-i", "--default-signal", names.toString()));
-    command.addAll(List.of(tools.setsid().toString(), "--"));
+    command.add(tools.setsid().toString());
+    command.addAll(terminal ? List.of("--ctty", "--") : List.of("--"));
     command.addAll(changeUser(account));
     command.addAll(program);
     return builder.command(command);

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.disk.SetAside;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Execution;
@@ -15,6 +16,7 @@ import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.TaskUsage;
+import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.runtime.cgroup.ProcessTree;
@@ -22,6 +24,7 @@ import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.os.Linux;
+import dev.skein.worker.runtime.os.Priority;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessWatcher;
 import dev.skein.worker.runtime.os.Signals;
@@ -305,16 +308,45 @@ public final class ProcessRuntime implements TaskRuntime {
       throw new NoSuchFileException("task " + taskId + " does not run");
     }
     var mark = Containment.mark(daemonId, taskId);
-    var process =
-        launcher.join(
+    var launch =
+        launcher.joining(
             spec,
             directory(taskId),
             account(spec),
             containment.joined(taskId, spec.limits()),
             workdir(spec, directory(taskId)),
             Map.of(JOINED_TO, mark, JOINED_BY, daemonId),
-            command);
-    return new JoinedCommand(process, JOINED_TO + "=" + mark).await(timeout);
+            command,
+            false);
+    return new JoinedCommand(Priority.start(launch), JOINED_TO + "=" + mark).await(timeout);
+  }
+
+  /// Starts a user's command beside a task. Throws [NoSuchFileException] unless the task runs.
+  public UserCommand start(ExecRun run) throws RuntimeRejection, IOException {
+    var task = find(run.getTarget());
+    if (task.exit().isDone()) {
+      throw new NoSuchFileException("task " + task.id() + " does not run");
+    }
+    var config = run.getConfig();
+    var spec = task.spec();
+    var directory = directory(task.id());
+    var account = account(config.getUser().isEmpty() ? spec : spec.withUser(config.getUser()));
+    var workdir = workdir(spec, directory).resolve(config.getWorkingDir());
+    var variables = UserCommand.environment(config.getTty(), config.getEnvList());
+    variables.putAll(Map.of(UserCommand.MARK, run.getId(), JOINED_BY, daemonId));
+    var cgroups = containment.joined(task.id(), spec.limits());
+    var launch =
+        launcher.joining(
+            spec,
+            directory,
+            account,
+            cgroups,
+            workdir,
+            variables,
+            config.getCmdList(),
+            config.getTty());
+    return ProcessCommand.start(
+        launch, config, account.uid(), UserCommand.MARK + "=" + run.getId(), directory.path());
   }
 
   @Override

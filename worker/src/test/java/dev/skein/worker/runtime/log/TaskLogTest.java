@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -91,6 +92,24 @@ class TaskLogTest {
     write(taskLog, 5, LogStream.STDOUT, "out3\n");
     write(taskLog, 6, LogStream.STDERR, "err3\n");
     return taskLog;
+  }
+
+  @Test
+  void anAttachedReaderGetsEveryByteBeyondTheLimit() throws Exception {
+    write(LogStream.STDOUT, "");
+    write(LogStream.STDERR, "");
+    var taskLog = keeper.follow(log, times);
+    var text = "0123456789\n".repeat(100_000);
+    var read = new StringBuilder();
+    try (var reader = new RawReader(taskLog, Map.of())) {
+      write(taskLog, 1, LogStream.STDOUT, text);
+      for (var chunk = reader.next(false); chunk != null; chunk = reader.next(false)) {
+        read.append(chunk.bytes().toStringUtf8());
+      }
+    }
+    assertThat(read.toString()).isEqualTo(text);
+    write(taskLog, 2, LogStream.STDOUT, "more\n");
+    assertThat(read(taskLog, LogOptions.ALL)).hasSizeLessThan(50_000);
   }
 
   @Test

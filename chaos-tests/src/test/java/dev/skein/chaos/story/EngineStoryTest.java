@@ -1,0 +1,249 @@
+package dev.skein.chaos.story;
+
+import static dev.skein.chaos.cluster.Cli.words;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.chaos.cluster.Await;
+import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.Shell;
+import dev.skein.chaos.lab.Lab;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Docker's unmodified client works with a worker's containers, and `skein exec` reaches them
+/// through the manager. Needs root.
+final class EngineStoryTest {
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final String WEB = "$(docker ps -qf label=com.docker.swarm.service.name=web)";
+
+  @TempDir private static Path directory;
+  private static Lab lab;
+  private static Cli skein;
+  private static Map<String, String> environment;
+
+  @BeforeAll
+  static void aWorkerRunsAContainerAndAProcess() throws Exception {
+    lab =
+        Lab.create(
+            Launcher.script(),
+            Lab.Plan.of(1, 1).withContainers().with("SKEIN_DOCKER_SOCKET", "always"));
+    var image = lab.sandbox().orElseThrow().image();
+    var manager = "unix://" + lab.node("m1").socket();
+    skein = new Cli(manager);
+    environment =
+        Map.of(
+            "DOCKER_HOST",
+            "unix://" + lab.node("w1").socket(),
+            "DOCKER_CONFIG",
+            directory.toString(),
+            "SKEIN_HOST",
+            manager,
+            "SKEIN",
+            Launcher.script().toString(),
+            "IMAGE",
+            image);
+    skein.ok(words("network create -d overlay --attachable open"));
+    skein.ok(words("network create -d overlay closed"));
+    var create = "service create -d --constraint node.role==worker --stop-signal KILL --name ";
+    skein.ok(
+        words(create + "web --network open ? sh -c 'echo ready; exec httpd -f -h /etc'", image));
+    skein.ok(words(create + "plain skein/process sleep 9999"));
+    awaitTasks();
+  }
+
+  private static void awaitTasks() throws Exception {
+    for (var service : List.of("web", "plain")) {
+      Await.until(service + " runs", PATIENCE, () -> skein.ok("exec", service, "true"));
+    }
+  }
+
+  @AfterAll
+  static void close() throws IOException {
+    lab.close();
+  }
+
+  private static Shell start(String line) throws IOException {
+    return new Shell(line, false, environment, directory);
+  }
+
+  private static String sh(String line) throws Exception {
+    return sh(0, line);
+  }
+
+  private static String sh(int code, String line) throws Exception {
+    try (var shell = start(line)) {
+      return shell.end(code);
+    }
+  }
+
+  private static void eventually(String line, String part) throws Exception {
+    Await.until(line, PATIENCE, () -> assertThat(sh(line)).contains(part));
+  }
+
+  @Test
+  void aTasksContainerIsListedInspectedAndMeasured() throws Exception {
+    assertThat(sh("docker ps")).contains("web.1.", "Up ").doesNotContain("plain");
+    assertThat(
+            sh(
+                "docker inspect -f '{{.NetworkSettings.Networks.open.IPAddress}}' $(docker exec "
+                    + WEB
+                    + " hostname)"))
+        .startsWith("10.");
+    assertThat(sh("docker top " + WEB)).contains("httpd -f");
+    assertThat(sh("docker stats --no-stream --format '{{.Name}} {{.MemUsage}}' " + WEB))
+        .matches("web\\.1\\.\\w+ [1-9].*iB / .*");
+    assertThat(sh("docker info -f '{{.ContainersRunning}} {{.Images}}'")).matches("[1-9] 1");
+    assertThat(sh("docker system df")).containsPattern("Images +1 +1 ");
+    assertThat(skein.ok("logs", "web")).contains("ready");
+    assertThat(skein.ok("stats")).contains("web.1", "plain.1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "docker run --rm -it $IMAGE",
+        "docker exec -it " + WEB,
+        "$SKEIN exec -it web.1",
+        "$SKEIN exec -it plain.w1"
+      })
+  void aTerminalIsSizedResizedAndRestored(String client) throws Exception {
+    var line =
+        "tty > tty; stty rows 31 cols 91; was=$(stty -g); "
+            + client
+            + " sh -c 'stty size; exec sh'; code=$?; [ $(stty -g) = $was ] && exit $code";
+    try (var shell = new Shell(line, true, environment, directory)) {
+      shell.expect("31 91");
+      shell.type("echo $((6 * 7))x; until stty size | grep '^40'; do sleep 0.1; done");
+      shell.expect("42x");
+      // Docker's client misses a change that comes just after its start.
+      try (var _ =
+          start("while :; do for n in 41 40; do stty -F $(cat tty) rows $n; sleep 1; done; done")) {
+        shell.expect("40 91");
+      }
+      shell.type("exit 7");
+      shell.end(7);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "docker run --rm -i $IMAGE",
+        "docker exec -i " + WEB,
+        "$SKEIN exec -i web",
+        "$SKEIN exec -i plain"
+      })
+  void bytesPassUnchangedInBothDirections(String client) throws Exception {
+    sh("head -c 3000000 /dev/urandom > in");
+    assertThat(sh(3, client + " sh -c 'cat; echo aside >&2; exit 3' < in > out"))
+        .isEqualTo("aside");
+    sh("cmp in out");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"web", "plain"})
+  void aCommandTakesItsOptionsAndEndsWithItsClient(String service) throws Exception {
+    assertThat(
+            skein.ok(
+                words("exec -u 1234:99 -w /etc -e A=b ? sh -c 'echo $(id -u) $(pwd) $A'", service)))
+        .isEqualTo("1234 /etc b");
+    assertThat(skein.fails("exec", service, "nonesuch")).contains("nonesuch");
+    assertThat(skein.fails("exec", service + ".2", "true")).contains("has no running task");
+    var find =
+        words(
+            "exec ? sh -c 'cat /proc/[0-9]*/cmdline | tr -d \"\\000\" | grep -q \"sleep76543[2]\"'",
+            service);
+    try (var _ = start("$SKEIN exec " + service + " env sh -c 'sleep $((765431 + 1)); :'")) {
+      Await.until("it runs", PATIENCE, () -> skein.ok(find));
+    }
+    Await.until("it is killed", PATIENCE, () -> skein.fails(find));
+  }
+
+  @Test
+  void aOneOffContainerKeepsItsFilesAndLogUntilItIsRemoved() throws Exception {
+    sh(
+        "docker run -d --name once -l story=once -v /data $IMAGE sh -c 'printf x >> /n; printf y >>"
+            + " /data/n; echo $(cat /n /data/n); exec sleep 999'");
+    assertThat(sh(1, "docker create --name once $IMAGE true")).contains("already in use");
+    assertThat(sh(1, "docker rm once")).contains("container is running");
+    try (var logs = start("docker logs -f once")) {
+      logs.expect("xy");
+      sh("docker exec once sh -c 'echo more > /proc/1/fd/1'");
+      logs.expect("more");
+      sh("docker restart -t 0 once");
+      logs.end(0);
+    }
+    eventually("docker logs once", "xy\nmore\nxxyy");
+    assertThat(sh("docker kill once && docker wait once")).endsWith("137");
+    assertThat(sh("docker ps -af name=once")).contains("Exited (137)");
+    sh("docker container prune -f --filter label=story=once");
+    assertThat(sh(1, "docker logs once")).contains("No such container");
+    try (var events = start("docker events --since 1 -f container=once --format '{{.Action}}'")) {
+      events.expect("create\nstart\n");
+      events.expect("kill\ndie\ndestroy");
+    }
+  }
+
+  @Test
+  void oneOffContainersPublishPortsAndJoinAttachableNetworks() throws Exception {
+    var fetch = " timeout 10 wget -qO- http://web/hosts";
+    eventually("docker run --rm --network open $IMAGE" + fetch, "localhost");
+    assertThat(sh(125, "docker run --rm --network closed $IMAGE true")).contains("attachable");
+    sh("docker run -d --name door -p 8099:80 $IMAGE httpd -f -h /etc");
+    assertThat(sh("docker port door")).isEqualTo("80/tcp -> 0.0.0.0:8099");
+    eventually(
+        "docker run --rm --network host $IMAGE timeout 10 wget -qO- http://"
+            + lab.node("w1").address()
+            + ":8099/hosts",
+        "localhost");
+    sh("docker network connect --alias gate open door");
+    eventually("docker exec " + WEB + fetch.replace("web", "gate"), "localhost");
+    sh("docker network disconnect open door");
+    assertThat(sh("docker exec door ls /sys/class/net")).doesNotContain("eth1");
+    sh("docker rm -f door");
+  }
+
+  @Test
+  void whatCannotBeHonouredIsRefused() throws Exception {
+    for (var option :
+        List.of(
+            "--privileged",
+            "--pid host",
+            "--restart always",
+            "-p 127.0.0.1:1:1",
+            "--health-cmd true",
+            "--cpu-shares 5")) {
+      assertThat(sh(125, "docker run " + option + " $IMAGE true")).contains("not supported");
+    }
+    assertThat(sh(127, "docker run --rm --name broken $IMAGE nonesuch")).contains("nonesuch");
+    assertThat(sh("docker ps -aqf name=broken")).isEmpty();
+    assertThat(new Cli("unix://" + lab.node("w1").socket()).fails("exec", "web", "true"))
+        .contains("not a swarm manager");
+  }
+
+  @Test
+  void aContainerAndItsDockerSocketOutliveTheDaemon() throws Exception {
+    sh(
+        "docker run -d --name tool --read-only --network open -v"
+            + " /var/run/docker.sock:/docker.sock:ro $IMAGE sleep 999");
+    var pid = sh("docker inspect -f '{{.State.Pid}}' tool");
+    var throughIt = "docker -H unix:///proc/" + pid + "/root/docker.sock ps";
+    assertThat(sh(throughIt)).contains("tool");
+    lab.node("w1").kill();
+    lab.node("w1").start();
+    eventually(throughIt, "tool");
+    awaitTasks();
+    eventually("docker exec tool timeout 10 wget -qO- http://web/hosts", "localhost");
+    sh("docker rm -f tool");
+  }
+}

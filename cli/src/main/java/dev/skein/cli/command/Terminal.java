@@ -1,0 +1,56 @@
+package dev.skein.cli.command;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/// The terminal on standard input, in raw mode: every key goes to the reader, also `^C`. Closing
+/// restores it, and so does a signal that ends the program. It uses `stty`, which starts faster
+/// than native calls link.
+final class Terminal implements AutoCloseable {
+  private final String saved;
+
+  /// @throws FailureException if standard input is no terminal
+  Terminal() throws IOException {
+    saved = stty("-g");
+    if (saved.isEmpty()) {
+      throw new FailureException("the input device is not a TTY: leave out -t");
+    }
+    Runtime.getRuntime().addShutdownHook(new Thread(this::close));
+    stty("raw", "-echo", "-iexten");
+  }
+
+  /// Rows and columns; empty if standard input is no terminal.
+  static List<Integer> size() throws IOException {
+    String[] size = stty("size").split(" ", -1);
+    return size.length == 2
+        ? List.of(Integer.valueOf(size[0]), Integer.valueOf(size[1]))
+        : List.of();
+  }
+
+  private static String stty(String... arguments) throws IOException {
+    List<String> command = new ArrayList<>(List.of(arguments));
+    command.addFirst("stty");
+    Process stty =
+        new ProcessBuilder(command)
+            .redirectInput(ProcessBuilder.Redirect.INHERIT)
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
+    try (InputStream out = stty.getInputStream()) {
+      return new String(out.readAllBytes(), UTF_8).strip();
+    }
+  }
+
+  @Override
+  public void close() {
+    try {
+      stty(saved);
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot restore the terminal: type \"reset\"", e);
+    }
+  }
+}

@@ -1,0 +1,59 @@
+package dev.skein.api.route;
+
+import com.google.protobuf.Empty;
+import dev.skein.api.ApiException;
+import dev.skein.api.LocalNode;
+import dev.skein.api.http.Request;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerRef;
+import dev.skein.proto.v1.ContainersGrpc;
+import dev.skein.proto.v1.ContainersGrpc.ContainersBlockingV2Stub;
+import io.grpc.StatusException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/// Calls this node's service for containers. Thread-safe.
+final class LocalContainers {
+  private static final int ID_BYTES = 32;
+
+  private final LocalNode node;
+  private final RandomGenerator random;
+
+  LocalContainers(LocalNode node, RandomGenerator random) {
+    this.node = node;
+    this.random = random;
+  }
+
+  /// @throws dev.skein.api.ApiException 503 outside a swarm
+  ContainersBlockingV2Stub call() {
+    return ContainersGrpc.newBlockingV2Stub(node.requireLocal());
+  }
+
+  /// The newest first; none outside a swarm.
+  List<ContainerInfo> all() throws StatusException {
+    return node.local() == null
+        ? List.of()
+        : call().list(Empty.getDefaultInstance()).getContainersList();
+  }
+
+  /// The container in the request's path.
+  ContainerInfo inspect(Request request) throws StatusException {
+    if (node.local() == null) {
+      // `docker inspect` goes on to other kinds only after a 404.
+      throw ApiException.notFound("No such container: " + request.parameter("id"));
+    }
+    return call().inspect(ref(request.parameter("id")));
+  }
+
+  static ContainerRef ref(String ref) {
+    return ContainerRef.newBuilder().setRef(ref).build();
+  }
+
+  /// 64 hex digits, like Docker's ids.
+  synchronized String newId() {
+    var bytes = new byte[ID_BYTES];
+    random.nextBytes(bytes);
+    return HexFormat.of().formatHex(bytes);
+  }
+}

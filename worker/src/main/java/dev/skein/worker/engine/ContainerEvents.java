@@ -1,0 +1,111 @@
+package dev.skein.worker.engine;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.EventsRequest;
+import dev.skein.worker.local.Calls;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+
+/// What happens to this node's containers. Thread-safe.
+final class ContainerEvents {
+  /// Past events that are kept, as by Docker.
+  private static final int KEPT = 256;
+
+  /// A reader that is further behind gets an error.
+  private static final int BACKLOG_MAX = 4096;
+
+  private final InstantSource clock;
+  private final Deque<Event> past = new ArrayDeque<>();
+  private final List<Consumer<Event>> listeners = new CopyOnWriteArrayList<>();
+
+  /// Ends a subscription.
+  interface Subscription extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  ContainerEvents(InstantSource clock) {
+    this.clock = clock;
+  }
+
+  void publish(ContainerInfo container, String action) {
+    publish(container, action, Map.of());
+  }
+
+  synchronized void publish(ContainerInfo container, String action, Map<String, String> details) {
+    var event =
+        Event.newBuilder()
+            .setType("container")
+            .setAction(action)
+            .setActorId(container.getId())
+            .setTime(Times.timestamp(clock.instant()))
+            .putAllAttributes(container.getConfig().getLabelsMap())
+            .putAttributes("name", container.getName().substring(1))
+            .putAttributes("image", container.getConfig().getImage())
+            .putAllAttributes(details)
+            .build();
+    if (past.size() == KEPT) {
+      past.removeFirst();
+    }
+    past.addLast(event);
+    listeners.forEach(listener -> listener.accept(event));
+  }
+
+  /// @param listener runs on the publisher's thread, so it must be quick
+  Subscription subscribe(String containerId, Consumer<Event> listener) {
+    return subscribe(
+        event -> {
+          if (event.getActorId().equals(containerId)) {
+            listener.accept(event);
+          }
+        },
+        false);
+  }
+
+  private synchronized Subscription subscribe(Consumer<Event> listener, boolean withPast) {
+    if (withPast) {
+      past.forEach(listener);
+    }
+    listeners.add(listener);
+    return () -> listeners.remove(listener);
+  }
+
+  /// Sends an empty event, then those of the request's time.
+  void stream(EventsRequest request, Calls.Sink<Event> sink)
+      throws InterruptedException, IOException {
+    var since = Times.instant(request.getSince());
+    var until = request.hasUntil() ? Times.instant(request.getUntil()) : Instant.MAX;
+    var backlog = new LinkedBlockingQueue<Event>(BACKLOG_MAX);
+    var lost = new AtomicBoolean();
+    try (var _ =
+        subscribe(
+            event -> lost.compareAndSet(false, !backlog.offer(event)),
+            request.hasSince() || request.hasUntil())) {
+      sink.send(Event.getDefaultInstance());
+      while (!lost.get()) {
+        var left = TimeUnit.NANOSECONDS.convert(Duration.between(clock.instant(), until));
+        var event = backlog.poll(left, TimeUnit.NANOSECONDS);
+        if (event == null || Times.instant(event.getTime()).isAfter(until)) {
+          return;
+        }
+        if (!Times.instant(event.getTime()).isBefore(since)) {
+          sink.send(event);
+        }
+      }
+      throw new IOException("events were lost: the client reads too slowly");
+    }
+  }
+}

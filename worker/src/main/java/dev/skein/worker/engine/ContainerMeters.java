@@ -1,0 +1,75 @@
+package dev.skein.worker.engine;
+
+import dev.skein.model.Networks;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerProcesses;
+import dev.skein.proto.v1.ContainerStats;
+import dev.skein.worker.runtime.TaskUsage;
+import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.worker.runtime.os.ProcessStat;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/// Reads what `docker top` and `docker stats` show from `/proc`.
+final class ContainerMeters {
+  /// The column of `/proc/net/dev` with the bytes sent; the link's name is column 0.
+  private static final int SENT_COLUMN = 9;
+
+  private ContainerMeters() {}
+
+  static ContainerProcesses processes(List<Long> pids) {
+    var table =
+        ContainerProcesses.newBuilder().addAllTitles(List.of("UID", "PID", "PPID", "TIME", "CMD"));
+    pids.stream()
+        .sorted()
+        .flatMap(pid -> ProcFs.stat(pid).stream())
+        .forEach(process -> table.addProcessesBuilder().addAllElements(row(process)));
+    return table.build();
+  }
+
+  private static List<String> row(ProcessStat process) {
+    var time = Duration.ofSeconds(process.cpuTicks() / ProcFs.TICKS_PER_SECOND);
+    return List.of(
+        ProcFs.table(process.pid() + "/status").stream()
+            .filter(line -> line.startsWith("Uid:"))
+            .map(line -> line.split("\\s+", -1)[1])
+            .findFirst()
+            .orElse("?"),
+        Long.toString(process.pid()),
+        Long.toString(process.parent()),
+        "%02d:%02d:%02d".formatted(time.toHours(), time.toMinutesPart(), time.toSecondsPart()),
+        String.join(" ", ProcFs.arguments(process.pid())).replaceAll("\\p{Cntrl}", " ").strip());
+  }
+
+  static ContainerStats stats(ContainerInfo container, TaskUsage usage, Instant now)
+      throws IOException {
+    var stats =
+        ContainerStats.newBuilder()
+            .setRead(Times.timestamp(now))
+            .setUptimeMillis(
+                TimeUnit.SECONDS.toMillis(ProcFs.uptimeTicks()) / ProcFs.TICKS_PER_SECOND)
+            .setCpuNanos(usage.cpuTime().toNanos())
+            .setMemoryBytes(usage.memoryBytes())
+            .setProcesses(usage.processes())
+            .setReadBytes(usage.readBytes())
+            .setWrittenBytes(usage.writtenBytes());
+    if (!container.getNetworkSettings().containsNetworks(Networks.HOST)) {
+      for (var line : ProcFs.table(container.getState().getPid() + "/net/dev")) {
+        var columns = line.strip().split("[:\\s]+", -1);
+        if (columns[0].startsWith("eth")) {
+          stats.putLinks(
+              columns[0],
+              ContainerStats.Link.newBuilder()
+                  .setReceivedBytes(Long.parseLong(columns[1]))
+                  .setSentBytes(Long.parseLong(columns[SENT_COLUMN]))
+                  .build());
+        }
+      }
+    }
+    return stats.build();
+  }
+}

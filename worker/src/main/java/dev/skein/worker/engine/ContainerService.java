@@ -1,0 +1,350 @@
+package dev.skein.worker.engine;
+
+import static dev.skein.proto.v1.LogStream.LOG_STREAM_STDERR;
+import static dev.skein.proto.v1.LogStream.LOG_STREAM_STDOUT;
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.Empty;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerConnection;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerList;
+import dev.skein.proto.v1.ContainerProcesses;
+import dev.skein.proto.v1.ContainerRef;
+import dev.skein.proto.v1.ContainerRemoval;
+import dev.skein.proto.v1.ContainerResize;
+import dev.skein.proto.v1.ContainerSignal;
+import dev.skein.proto.v1.ContainerState;
+import dev.skein.proto.v1.ContainerStats;
+import dev.skein.proto.v1.ContainerWait;
+import dev.skein.proto.v1.ContainersGrpc;
+import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.EventsRequest;
+import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogsRequest;
+import dev.skein.proto.v1.LogsResponse;
+import dev.skein.worker.local.Calls;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.Signal;
+import dev.skein.worker.runtime.TaskUsage;
+import dev.skein.worker.runtime.container.ContainerAccess;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.log.LogOptions;
+import dev.skein.worker.runtime.log.LogStream;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/// The node's containers, for its own API.
+final class ContainerService extends ContainersGrpc.ContainersImplBase {
+  private final NodeContainers containers;
+  private final ContainerRuntime runtime;
+  private final InstantSource clock;
+
+  ContainerService(NodeContainers containers, InstantSource clock) {
+    this.containers = containers;
+    this.clock = clock;
+    runtime = containers.runtime();
+  }
+
+  @FunctionalInterface
+  private interface Action {
+    void run() throws Exception;
+  }
+
+  private static void perform(StreamObserver<Empty> caller, Action action) {
+    Calls.answer(
+        caller,
+        () -> {
+          action.run();
+          return Empty.getDefaultInstance();
+        });
+  }
+
+  private ContainerInfo running(String ref) throws InterruptedException {
+    var container = containers.find(ref);
+    if (!container.getState().getRunning()) {
+      throw Calls.conflict("container " + container.getId() + " is not running");
+    }
+    return container;
+  }
+
+  private void change(String ref, OneOffs.Change change)
+      throws IOException, RuntimeRejection, InterruptedException {
+    var id = containers.find(ref).getId();
+    if (!ContainerAccess.isOneOff(id)) {
+      throw Calls.conflict(
+          "container " + ref + " belongs to a service: update the service instead");
+    }
+    containers.oneOffs().change(id, change);
+  }
+
+  @Override
+  public void list(Empty request, StreamObserver<ContainerList> caller) {
+    Calls.answer(
+        caller, () -> ContainerList.newBuilder().addAllContainers(containers.all()).build());
+  }
+
+  @Override
+  public void inspect(ContainerRef request, StreamObserver<ContainerInfo> caller) {
+    Calls.answer(caller, () -> withVolumePaths(containers.find(request.getRef())));
+  }
+
+  private ContainerInfo withVolumePaths(ContainerInfo container) {
+    var info = container.toBuilder();
+    for (var mount : info.getMountsBuilderList()) {
+      try {
+        if (!mount.getName().isEmpty()) {
+          mount.setSource(runtime.volumes().get(mount.getName()).getMountpoint());
+        }
+      } catch (IOException | StatusRuntimeException e) {
+        // The volume is made when the container starts.
+      }
+    }
+    return info.build();
+  }
+
+  @Override
+  public void create(ContainerInfo request, StreamObserver<Empty> caller) {
+    perform(caller, () -> containers.oneOffs().create(request, clock.instant()));
+  }
+
+  @Override
+  public void start(ContainerRef request, StreamObserver<Empty> caller) {
+    perform(caller, () -> change(request.getRef(), containers.oneOffs()::start));
+  }
+
+  @Override
+  public void stop(ContainerSignal request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () -> {
+          var container = containers.find(request.getRef());
+          halt(container, request);
+          // Its ports are free when the answer comes.
+          containers.oneOffs().ended(container.getId());
+        });
+  }
+
+  private void halt(ContainerInfo container, ContainerSignal how)
+      throws IOException, InterruptedException {
+    var run = runtime.access().find(container.getId()).orElse(null);
+    if (run == null || run.exit().isDone()) {
+      return;
+    }
+    var signal =
+        how.getSignal().isEmpty() ? run.spec().stopSignal() : Signal.parse(how.getSignal());
+    end(
+        container,
+        signal,
+        how.hasSeconds() ? RunOptions.grace(how.getSeconds()) : run.spec().stopGrace());
+    containers.events().publish(container, "stop");
+  }
+
+  private void end(ContainerInfo container, Signal signal, Duration grace)
+      throws IOException, InterruptedException {
+    announce(container, signal);
+    try {
+      runtime.stop(container.getId(), signal, grace).get();
+    } catch (ExecutionException e) {
+      throw new IOException(
+          "cannot stop the container: " + requireNonNull(e.getCause()).getMessage(), e);
+    }
+  }
+
+  private void announce(ContainerInfo container, Signal signal) {
+    containers
+        .events()
+        .publish(container, "kill", Map.of("signal", Integer.toString(signal.number())));
+  }
+
+  /// A task's container only stops: its service replaces it.
+  @Override
+  public void restart(ContainerSignal request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () -> {
+          var found = containers.find(request.getRef());
+          if (!ContainerAccess.isOneOff(found.getId()) && found.getState().getRunning()) {
+            halt(found, request);
+            return;
+          }
+          change(
+              found.getId(),
+              container -> {
+                halt(container, request);
+                containers.oneOffs().start(container);
+                containers.events().publish(container, "restart");
+              });
+        });
+  }
+
+  @Override
+  public void kill(ContainerSignal request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () -> {
+          var container = running(request.getRef());
+          var signal =
+              request.getSignal().isEmpty() ? Signal.KILL : Signal.parse(request.getSignal());
+          if (signal.equals(Signal.KILL)) {
+            end(container, signal, Duration.ZERO);
+          } else {
+            announce(container, signal);
+            runtime.signal(container.getId(), signal);
+          }
+        });
+  }
+
+  @Override
+  public void remove(ContainerRemoval request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () -> {
+          var found = containers.find(request.getRef());
+          if (ContainerAccess.isOneOff(found.getId())) {
+            change(
+                found.getId(),
+                container ->
+                    containers
+                        .oneOffs()
+                        .remove(removable(container, request), request.getVolumes()));
+          } else {
+            runtime.remove(removable(found, request).getId());
+          }
+        });
+  }
+
+  private static ContainerInfo removable(ContainerInfo container, ContainerRemoval request) {
+    if (container.getState().getRunning() && !request.getForce()) {
+      throw Calls.conflict(
+          "cannot remove container \"%s\": container is running: stop it first, or force the removal"
+              .formatted(container.getName()));
+    }
+    return container;
+  }
+
+  @Override
+  public void resize(ContainerResize request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () -> runtime.access().resize(running(request.getRef()).getId(), request.getSize()));
+  }
+
+  @Override
+  public void connect(ContainerConnection request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () ->
+            change(
+                request.getContainer(),
+                container ->
+                    containers
+                        .oneOffs()
+                        .reconnect(container, ContainerNetworks.with(container, request))));
+  }
+
+  @Override
+  public void disconnect(ContainerConnection request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () ->
+            change(
+                request.getContainer(),
+                container ->
+                    containers
+                        .oneOffs()
+                        .reconnect(
+                            container,
+                            ContainerNetworks.without(container, request.getNetwork()))));
+  }
+
+  @Override
+  public void top(ContainerRef request, StreamObserver<ContainerProcesses> caller) {
+    Calls.answer(
+        caller,
+        () ->
+            ContainerMeters.processes(
+                runtime.access().processes(running(request.getRef()).getId())));
+  }
+
+  @Override
+  public void stats(ContainerRef request, StreamObserver<ContainerStats> caller) {
+    Calls.answer(
+        caller,
+        () -> {
+          var container = containers.find(request.getRef());
+          var usage =
+              container.getState().getRunning() ? runtime.usage(container.getId()) : TaskUsage.NONE;
+          return ContainerMeters.stats(container, usage, clock.instant());
+        });
+  }
+
+  @Override
+  public void await(ContainerWait request, StreamObserver<ContainerState> caller) {
+    Calls.stream(
+        caller,
+        sink -> waitFor(containers.find(request.getRef()).getId(), request.getCondition(), sink));
+  }
+
+  private void waitFor(String id, String condition, Calls.Sink<ContainerState> sink)
+      throws InterruptedException {
+    RunOptions.require(
+        Set.of("not-running", "next-exit", "removed").contains(condition),
+        "invalid condition " + condition);
+    var happened = new LinkedBlockingQueue<Event>();
+    try (var _ = containers.events().subscribe(id, happened::add)) {
+      var state = containers.find(id).getState();
+      sink.send(state);
+      var over = condition.equals("not-running") && !state.getRunning();
+      while (!over) {
+        var event = happened.take();
+        var died = event.getAction().equals("die");
+        if (died) {
+          state =
+              ContainerState.newBuilder()
+                  .setExitCode(Integer.parseInt(event.getAttributesOrThrow("exitCode")))
+                  .build();
+        }
+        over = event.getAction().equals("destroy") || (died && !condition.equals("removed"));
+      }
+      sink.send(state);
+    }
+  }
+
+  @Override
+  public void logs(LogsRequest request, StreamObserver<LogsResponse> caller) {
+    Calls.stream(
+        caller,
+        sink -> {
+          if (runtime.access().find(request.getRef()).isEmpty()) {
+            return;
+          }
+          try (var reader = runtime.logs(request.getRef(), LogOptions.of(request.getOptions()))) {
+            for (var entry = reader.next(); entry != null; entry = reader.next()) {
+              var line =
+                  LogLine.newBuilder()
+                      .setLine(entry.bytes())
+                      .setPartial(entry.partial())
+                      .setTimestamp(Times.timestamp(entry.at()))
+                      .setStream(
+                          entry.stream() == LogStream.STDERR
+                              ? LOG_STREAM_STDERR
+                              : LOG_STREAM_STDOUT);
+              sink.send(LogsResponse.newBuilder().addLines(line).build());
+            }
+          }
+        });
+  }
+
+  @Override
+  public void events(EventsRequest request, StreamObserver<Event> caller) {
+    Calls.stream(caller, sink -> containers.events().stream(request, sink));
+  }
+}

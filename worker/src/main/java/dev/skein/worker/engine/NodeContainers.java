@@ -1,0 +1,199 @@
+package dev.skein.worker.engine;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.NetworkSettings;
+import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.local.Calls;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.container.ContainerAccess;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// All containers of this node: those of tasks, and one-off ones. Thread-safe.
+final class NodeContainers implements ContainerAccess.Listener {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeContainers.class);
+
+  private final ContainerRuntime runtime;
+  private final ContainerNetworks networks;
+  private final Function<String, @Nullable WorkerTask> tasks;
+  private final ContainerEvents events;
+  private final OneOffs oneOffs;
+  private final CountDownLatch adopted = new CountDownLatch(1);
+
+  /// Completes when the end of a container's run is published; its later events wait for that.
+  private final Map<String, CompletableFuture<Void>> ends = new ConcurrentHashMap<>();
+
+  /// Call [#load] and [#adopt] next.
+  ///
+  /// @param directory for the files of one-off containers
+  /// @param tasks the agent's tasks by id
+  NodeContainers(
+      Path directory,
+      ContainerRuntime runtime,
+      ContainerNetworks networks,
+      Function<String, @Nullable WorkerTask> tasks,
+      InstantSource clock) {
+    this.runtime = runtime;
+    this.networks = networks;
+    this.tasks = tasks;
+    events = new ContainerEvents(clock);
+    oneOffs = new OneOffs(directory, runtime, networks, events);
+  }
+
+  /// Reads the one-off containers. Call it before the agent is made, which frees unclaimed
+  /// networks.
+  void load() throws IOException {
+    oneOffs.load();
+  }
+
+  /// Takes over the containers that the runtime has adopted. Requests wait until then.
+  void adopt() {
+    var known = oneOffs.ids();
+    for (var container : runtime.access().all()) {
+      if (ContainerAccess.isOneOff(container.id()) && !known.contains(container.id())) {
+        Thread.startVirtualThread(() -> removeUnknown(container.id()));
+      } else {
+        watch(container);
+        Thread.startVirtualThread(() -> runtime.access().renewSocket(container));
+      }
+    }
+    known.forEach(id -> Thread.startVirtualThread(() -> oneOffs.ended(id)));
+    adopted.countDown();
+  }
+
+  private void removeUnknown(String id) {
+    LOG.warn("container {} has lost its file and is removed", id);
+    try {
+      runtime.remove(id);
+    } catch (IOException e) {
+      LOG.warn("cannot remove container {}: {}", id, e.getMessage());
+    }
+  }
+
+  ContainerRuntime runtime() {
+    return runtime;
+  }
+
+  ContainerEvents events() {
+    return events;
+  }
+
+  OneOffs oneOffs() throws InterruptedException {
+    adopted.await();
+    return oneOffs;
+  }
+
+  /// The newest first.
+  List<ContainerInfo> all() throws InterruptedException {
+    var ids = new HashSet<>(oneOffs().ids());
+    runtime.access().all().forEach(container -> ids.add(container.id()));
+    return ids.stream()
+        .flatMap(id -> byId(id).stream())
+        .sorted(Comparator.comparing((ContainerInfo c) -> Times.instant(c.getCreated())).reversed())
+        .toList();
+  }
+
+  /// By id, else by name, else by the beginning of an id.
+  ContainerInfo find(String ref) throws InterruptedException {
+    adopted.await();
+    var exact = byId(ref);
+    if (exact.isPresent()) {
+      return exact.get();
+    }
+    var all = all();
+    var named =
+        all.stream().filter(c -> c.getName().equals(ref) || c.getName().equals("/" + ref)).toList();
+    var found =
+        named.isEmpty() ? all.stream().filter(c -> c.getId().startsWith(ref)).toList() : named;
+    if (found.isEmpty() || ref.isEmpty()) {
+      throw Calls.notFound("No such container: " + ref);
+    }
+    RunOptions.require(
+        found.size() == 1, ref + " matches " + found.size() + " containers: give the whole id");
+    return found.getFirst();
+  }
+
+  Optional<ContainerInfo> byId(String id) {
+    return ContainerAccess.isOneOff(id)
+        ? oneOffs.find(id)
+        : runtime.access().find(id).map(this::ofTask);
+  }
+
+  private ContainerInfo ofTask(RunningTask container) {
+    var assigned = ContainerInfos.assignment(container);
+    var info = ContainerInfos.ofTask(container, assigned);
+    info.setNetworkSettings(
+        info.getState().getRunning()
+            ? networks.ofTask(assigned)
+            : NetworkSettings.getDefaultInstance());
+    var task = tasks.apply(container.id());
+    if (task != null && task.status().hasHealth()) {
+      info.getStateBuilder().setHealth(task.status().getHealth());
+    }
+    return info.build();
+  }
+
+  @Override
+  public void started(RunningTask container) {
+    awaitEnd(container.id());
+    byId(container.id())
+        .ifPresent(
+            info -> {
+              if (!ContainerAccess.isOneOff(info.getId())) {
+                events.publish(info, "create");
+              }
+              events.publish(info, "start");
+            });
+    watch(container);
+  }
+
+  private void watch(RunningTask container) {
+    byId(container.id())
+        .ifPresent(
+            info -> {
+              var _ =
+                  ends.put(info.getId(), container.exit().thenAccept(exit -> ended(info, exit)));
+            });
+  }
+
+  private void ended(ContainerInfo container, Exit exit) {
+    if (exit.oomKilled()) {
+      events.publish(container, "oom");
+    }
+    events.publish(container, "die", Map.of("exitCode", Integer.toString(exit.code())));
+    if (ContainerAccess.isOneOff(container.getId())) {
+      Thread.startVirtualThread(() -> oneOffs.ended(container.getId()));
+    }
+  }
+
+  @Override
+  public void removed(RunningTask container) {
+    awaitEnd(container.id());
+    if (!ContainerAccess.isOneOff(container.id())) {
+      events.publish(ofTask(container), "destroy");
+    }
+  }
+
+  private void awaitEnd(String id) {
+    var end = ends.remove(id);
+    if (end != null) {
+      end.join();
+    }
+  }
+}

@@ -1,0 +1,65 @@
+package dev.skein.worker.engine;
+
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.worker.agent.Agent;
+import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import io.grpc.BindableService;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Puts together what serves Docker's API for containers on a worker. Call [#load] before the agent
+/// is made and [#attach] after it, before it starts.
+public final class NodeEngine {
+  private final ContainerNetworks networks;
+  private final NodeContainers containers;
+  private final ExecService execs;
+  private final List<BindableService> services;
+  private volatile Function<String, @Nullable WorkerTask> tasks = _ -> null;
+
+  /// Reads nothing yet.
+  ///
+  /// @param directory for the files of one-off containers
+  public NodeEngine(
+      Path directory,
+      ContainerRuntime runtime,
+      ProcessRuntime processes,
+      ContainerNetworks networks,
+      DockerSocket socket,
+      InstantSource clock) {
+    this.networks = networks;
+    containers = new NodeContainers(directory, runtime, networks, id -> tasks.apply(id), clock);
+    runtime.access().use(containers, socket);
+    execs = new ExecService(containers, processes);
+    services = List.of(new ContainerService(containers, clock), execs);
+  }
+
+  /// For the node's own API.
+  public List<BindableService> services() {
+    return services;
+  }
+
+  /// Adds the networks that one-off containers ask for.
+  public void describe(NodeDescription.Builder description) {
+    description.addAllContainerNetworks(networks.requests());
+  }
+
+  /// Reads the one-off containers of an earlier daemon.
+  public void load() throws IOException {
+    containers.load();
+  }
+
+  /// Begins to serve.
+  public void attach(Agent agent) {
+    tasks = agent::task;
+    agent.onExec(execs::accept);
+    agent.onNode(networks::nodeChanged);
+    containers.adopt();
+  }
+}

@@ -1,0 +1,188 @@
+package dev.skein.worker.engine;
+
+import com.google.protobuf.ByteString;
+import dev.skein.model.ContainerSettings;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.ContainerConfig;
+import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.DnsConfig;
+import dev.skein.proto.v1.DriverConfig;
+import dev.skein.proto.v1.HostConfig;
+import dev.skein.proto.v1.PortBindings;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Privileges;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Limits;
+import dev.skein.worker.runtime.Metadata;
+import dev.skein.worker.runtime.Signal;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.UserCommand;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/// Reads the options of `docker run` as a task. Pure. Whatever a task can't do is refused with an
+/// [IllegalArgumentException].
+final class RunOptions {
+  private static final Pattern PORT = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp))?");
+  private static final int PORT_MAX = 65_535;
+  private static final int PORTS_MAX = 1024;
+
+  private RunOptions() {}
+
+  static TaskSpec task(ContainerInfo container) {
+    var config = container.getConfig();
+    var host = container.getHostConfig();
+    refuseUnsupported(config, host);
+    var spec = spec(container);
+    ContainerSettings.check(spec, DriverConfig.getDefaultInstance());
+    Mounts.check(spec.getMountsList());
+    return new TaskSpec(
+        container.getId(),
+        Stream.concat(spec.getCommandList().stream(), spec.getArgsList().stream()).toList(),
+        UserCommand.environment(false, config.getEnvList()),
+        config.getWorkingDir().isEmpty() ? null : config.getWorkingDir(),
+        config.getUser().isEmpty() ? null : config.getUser(),
+        config.getStopSignal().isEmpty() ? Signal.TERM : Signal.parse(config.getStopSignal()),
+        config.hasStopTimeout() ? grace(config.getStopTimeout()) : Defaults.STOP_GRACE_PERIOD,
+        new Limits(host.getNanoCpus(), host.getMemory(), Math.max(0, host.getPidsLimit())),
+        Metadata.EMPTY,
+        ContainerOptions.of(spec));
+  }
+
+  /// @param seconds negative for no limit
+  static Duration grace(int seconds) {
+    return Duration.ofSeconds(seconds < 0 ? Integer.MAX_VALUE : seconds);
+  }
+
+  private static void refuseUnsupported(ContainerConfig config, HostConfig host) {
+    require(
+        Set.of("", "no").contains(host.getRestartPolicy().getName()),
+        "--restart is not supported: create a service instead");
+    require(
+        config.getHealthcheck().getSerializedSize() == 0
+            || config.getHealthcheck().getTestList().equals(List.of("NONE")),
+        "health checks of one-off containers are not supported: create a service instead");
+    require(
+        !host.hasMemorySwappiness() || host.getMemorySwappiness() == -1,
+        "--memory-swappiness is not supported");
+    require(
+        Set.of("", "json-file", "local").contains(host.getLogConfig().getType()),
+        "the log driver " + host.getLogConfig().getType() + " is not supported");
+    require(host.getNanoCpus() >= 0 && host.getMemory() >= 0, "limits can't be negative");
+    require(
+        config.getWorkingDir().isEmpty() || config.getWorkingDir().startsWith("/"),
+        "the working directory " + config.getWorkingDir() + " must be absolute");
+    require(
+        config.getHostname().matches("[\\w.-]{0,64}"), "invalid hostname " + config.getHostname());
+  }
+
+  static void require(boolean condition, String refusal) {
+    if (!condition) {
+      throw new IllegalArgumentException(refusal);
+    }
+  }
+
+  private static ContainerSpec spec(ContainerInfo container) {
+    var config = container.getConfig();
+    var host = container.getHostConfig();
+    // `--entrypoint ""` leaves only the command.
+    var bare = config.getEntrypointList().equals(List.of(""));
+    require(!bare || config.getCmdCount() > 0, "no command specified");
+    return ContainerSpec.newBuilder()
+        .setImage(config.getImage())
+        .addAllCommand(bare ? config.getCmdList() : config.getEntrypointList())
+        .addAllArgs(bare ? List.of() : config.getCmdList())
+        .addAllEnv(config.getEnvList())
+        .setHostname(config.getHostname())
+        .setStopSignal(config.getStopSignal())
+        .setTty(config.getTty())
+        .setOpenStdin(config.getOpenStdin())
+        .addAllGroups(host.getGroupAddList())
+        .setInit(host.getInit())
+        .setReadOnly(host.getReadonlyRootfs())
+        .addAllMounts(RunMounts.of(container))
+        .addAllHosts(host.getExtraHostsList().stream().map(RunOptions::hostsLine).toList())
+        .setDnsConfig(
+            DnsConfig.newBuilder()
+                .addAllNameservers(host.getDnsList())
+                .addAllSearch(host.getDnsSearchList())
+                .addAllOptions(host.getDnsOptionsList()))
+        .setPrivileges(privileges(host.getSecurityOptList()))
+        .putAllSysctls(host.getSysctlsMap())
+        .addAllCapabilityAdd(host.getCapAddList())
+        .addAllCapabilityDrop(host.getCapDropList())
+        .addAllUlimits(host.getUlimitsList())
+        .setOomScoreAdj(host.getOomScoreAdj())
+        .addAllDevices(host.getDevicesList())
+        .build();
+  }
+
+  private static String hostsLine(String extraHost) {
+    var parts = extraHost.split("[:=]", 2);
+    require(parts.length == 2, "invalid extra host " + extraHost + ": expected NAME:ADDRESS");
+    return parts[1] + " " + parts[0];
+  }
+
+  private static Privileges privileges(List<String> options) {
+    var privileges = Privileges.newBuilder();
+    for (var option : options) {
+      switch (option.replaceFirst("[:=]", "=")) {
+        case "no-new-privileges", "no-new-privileges=true" -> privileges.setNoNewPrivileges(true);
+        case "no-new-privileges=false" -> privileges.setNoNewPrivileges(false);
+        case "apparmor=unconfined" -> privileges.getAppArmorBuilder().setMode("disabled");
+        case "seccomp=unconfined" -> privileges.getSeccompBuilder().setMode("unconfined");
+        default -> {
+          require(option.startsWith("seccomp={"), "--security-opt " + option + " is not supported");
+          privileges
+              .getSeccompBuilder()
+              .setMode("custom")
+              .setProfile(ByteString.copyFromUtf8(option.substring(option.indexOf('{'))));
+        }
+      }
+    }
+    return privileges.build();
+  }
+
+  /// Ports of the node; a published port of 0 asks for any.
+  static List<PortConfig> ports(Map<String, PortBindings> bindings) {
+    var ports = new ArrayList<PortConfig>();
+    bindings.forEach(
+        (target, published) -> {
+          var port = PORT.matcher(target);
+          require(port.matches(), "invalid port " + target + ": expected NUMBER/tcp or NUMBER/udp");
+          for (var binding : published.getElementsList()) {
+            require(
+                Set.of("", "0.0.0.0").contains(binding.getHostIp()),
+                "publishing on the address " + binding.getHostIp() + " alone is not supported");
+            ports.add(
+                PortConfig.newBuilder()
+                    .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
+                    .setProtocol(
+                        "udp".equals(port.group(2)) ? Protocol.PROTOCOL_UDP : Protocol.PROTOCOL_TCP)
+                    .setTargetPort(portNumber(port.group(1), 1))
+                    .setPublishedPort(
+                        binding.getHostPort().isEmpty() ? 0 : portNumber(binding.getHostPort(), 0))
+                    .build());
+          }
+        });
+    require(ports.size() <= PORTS_MAX, "a container can publish at most " + PORTS_MAX + " ports");
+    return ports;
+  }
+
+  private static int portNumber(String text, int least) {
+    var number = text.matches("[0-9]{1,5}") ? Integer.parseInt(text) : -1;
+    require(
+        number >= least && number <= PORT_MAX,
+        "invalid port " + text + ": expected one number up to " + PORT_MAX);
+    return number;
+  }
+}

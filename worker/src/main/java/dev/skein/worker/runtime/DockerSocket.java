@@ -1,0 +1,43 @@
+package dev.skein.worker.runtime;
+
+import dev.skein.proto.v1.ContainerSpec;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
+/// Gives containers the daemon's own socket where they bind Docker's.
+///
+/// @param socket completes with the daemon's socket when it listens
+public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
+  /// Leaves all mounts as they are.
+  public static final DockerSocket OFF = new DockerSocket(Mode.NEVER, new CompletableFuture<>());
+
+  private static final Set<String> PATHS = Set.of("/var/run/docker.sock", "/run/docker.sock");
+
+  /// When to stand in for Docker.
+  public enum Mode {
+    /// If the machine has nothing at the path.
+    AUTO,
+    ALWAYS,
+    NEVER
+  }
+
+  /// Whether this is the path of Docker's socket.
+  public static boolean isAt(String path) {
+    return PATHS.contains(path);
+  }
+
+  /// The mounts that replace those of Docker's socket. If there are any, waits until the daemon
+  /// listens.
+  public List<ContainerOptions.Bind> binds(ContainerSpec spec) {
+    return spec.getMountsList().stream()
+        .filter(mount -> mode != Mode.NEVER && isAt(mount.getSource()))
+        .filter(mount -> mode == Mode.ALWAYS || !Files.exists(Path.of(mount.getSource())))
+        .map(
+            mount ->
+                new ContainerOptions.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
+        .toList();
+  }
+}

@@ -1,0 +1,191 @@
+package dev.skein.worker.runtime.container;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.skein.containerd.CloseIoRequest;
+import dev.skein.containerd.ExecRequest;
+import dev.skein.containerd.ProcessRequest;
+import dev.skein.containerd.ResizePtyRequest;
+import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.TerminalSize;
+import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.Signal;
+import dev.skein.worker.runtime.Stdio;
+import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.cgroup.ProcessTree;
+import io.grpc.Status;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/// A user's command in a container. The shim copies between its streams and our FIFOs.
+final class ContainerCommand implements UserCommand {
+  private final Engine engine;
+  private final ProcessRequest process;
+  private final Stdio stdio;
+  private volatile boolean ended;
+
+  private ContainerCommand(Engine engine, ExecRun run, Stdio stdio) {
+    this.engine = engine;
+    this.stdio = stdio;
+    process =
+        ProcessRequest.newBuilder().setContainerId(run.getTarget()).setExecId(run.getId()).build();
+  }
+
+  /// @param directory for FIFOs until the command has started
+  static ContainerCommand start(Engine engine, ExecRun run, Path directory)
+      throws IOException, RuntimeRejection {
+    var config = run.getConfig();
+    var spec = spec(engine, run);
+    var fifos = Files.createTempDirectory(directory, "exec");
+    var command = new ContainerCommand(engine, run, Stdio.fifos(fifos, config.getTty()));
+    try {
+      engine
+          .containerd()
+          .run(
+              "tasks.v1.Tasks/Exec",
+              ExecRequest.newBuilder()
+                  .setContainerId(run.getTarget())
+                  .setExecId(run.getId())
+                  .setTerminal(config.getTty())
+                  .setStdin(config.getAttachStdin() ? fifos.resolve("stdin").toString() : "")
+                  .setStdout(fifos.resolve("stdout").toString())
+                  .setStderr(config.getTty() ? "" : fifos.resolve("stderr").toString())
+                  .setSpec(Engine.any("Process", spec))
+                  .build());
+      engine.start(command.process);
+      return command;
+    } catch (IOException e) {
+      try (command) {
+        throw e;
+      }
+    } finally {
+      FileTree.delete(fifos);
+    }
+  }
+
+  private static JsonObject spec(Engine engine, ExecRun run) throws IOException, RuntimeRejection {
+    var config = run.getConfig();
+    var process =
+        OciSpec.joined(engine.spec(run.getTarget()), config.getCmdList(), mark(run.getId()));
+    var env = process.getAsJsonArray("env");
+    UserCommand.environment(config.getTty(), config.getEnvList())
+        .forEach(
+            (name, value) -> {
+              env.asList().removeIf(old -> old.getAsString().startsWith(name + "="));
+              env.add(name + "=" + value);
+            });
+    process.addProperty("terminal", config.getTty());
+    setSize(process, config.getConsoleSizeList());
+    if (!config.getWorkingDir().isEmpty()) {
+      process.addProperty("cwd", config.getWorkingDir());
+    }
+    if (!config.getUser().isEmpty()) {
+      var user = ContainerUser.resolve(config.getUser(), List.of(), engine.files(run.getTarget()));
+      var groups = new JsonArray();
+      user.groups().forEach(groups::add);
+      var json = process.getAsJsonObject("user");
+      json.addProperty("uid", user.uid());
+      json.addProperty("gid", user.gid());
+      json.add("additionalGids", groups);
+    }
+    return process;
+  }
+
+  /// Gives the terminal of an OCI process its first size.
+  ///
+  /// @param size rows and columns, or empty
+  static void setSize(JsonObject process, List<Integer> size) {
+    if (size.size() == 2) {
+      var json = new JsonObject();
+      json.addProperty("height", size.get(0));
+      json.addProperty("width", size.get(1));
+      process.add("consoleSize", json);
+    }
+  }
+
+  private static String mark(String id) {
+    return MARK + "=" + id;
+  }
+
+  /// The shim keeps the input's FIFO open for writing until it is told otherwise.
+  static void releaseInput(Engine engine, ProcessRequest process) throws IOException {
+    engine
+        .containerd()
+        .runUnlessGone(
+            "tasks.v1.Tasks/CloseIO",
+            CloseIoRequest.newBuilder()
+                .setContainerId(process.getContainerId())
+                .setExecId(process.getExecId())
+                .setStdin(true)
+                .build());
+  }
+
+  static void resizeTerminal(Engine engine, ProcessRequest process, TerminalSize size)
+      throws IOException {
+    engine
+        .containerd()
+        .runUnlessGone(
+            "tasks.v1.Tasks/ResizePty",
+            ResizePtyRequest.newBuilder()
+                .setContainerId(process.getContainerId())
+                .setExecId(process.getExecId())
+                .setHeight(size.getRows())
+                .setWidth(size.getColumns())
+                .build());
+  }
+
+  @Override
+  public Stdio stdio() {
+    return stdio;
+  }
+
+  @Override
+  public void endInput() throws IOException {
+    releaseInput(engine, process);
+    stdio.input().close();
+  }
+
+  @Override
+  public void resize(TerminalSize size) throws IOException {
+    resizeTerminal(engine, process, size);
+  }
+
+  @Override
+  public int await() throws IOException {
+    var code = engine.await(process, null).getExitStatus();
+    ended = true;
+    return code;
+  }
+
+  @Override
+  public void kill() throws IOException {
+    if (!ended) {
+      new ProcessTree(mark(process.getExecId()), null).kill();
+      try {
+        engine.kill(process, Signal.KILL, false);
+      } catch (ContainerdException e) {
+        if (!e.is(Status.Code.FAILED_PRECONDITION)) {
+          throw e;
+        }
+        // It was never started.
+      }
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    // Calls of an interrupted thread fail.
+    var interrupted = Thread.interrupted();
+    try (stdio) {
+      kill();
+      engine.leave(process);
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

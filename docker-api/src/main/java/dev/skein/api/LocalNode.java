@@ -50,4 +50,11 @@ public interface LocalNode {
 
   /// Leaves the swarm. 503 outside a swarm, or on a manager without `force`.
   void leave(boolean force) throws InterruptedException;
+
+  /// Unlocks and starts this manager if it is locked. 400 for a malformed key, 401 for a wrong one.
+  void unlock(String key) throws InterruptedException;
+
+  /// Returns once a restart of this manager would ask for this key, or for none if it is empty. 504
+  /// if that takes too long.
+  void awaitUnlockKey(String key);
 }

@@ -74,8 +74,7 @@ class DockerCliTest {
         .contains("Swarm updated.");
     assertThat(api.control.cluster.getSpec().getOrchestration().getTaskHistoryRetentionLimit())
         .isEqualTo(3);
-    assertThat(docker.fails("swarm", "update", "--autolock=true"))
-        .contains("locking managers is not supported yet");
+
     assertThat(docker.run("swarm", "unlock-key").err()).contains("no unlock key is set");
   }
 

@@ -88,4 +88,12 @@ final class FakeNode implements LocalNode {
     }
     info = LocalNodeInfo.getDefaultInstance();
   }
+
+  @Override
+  public void unlock(String key) {
+    becomeManager();
+  }
+
+  @Override
+  public void awaitUnlockKey(String key) {}
 }

@@ -7,7 +7,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
-import dev.skein.proto.v1.JoinTokens;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Object;
@@ -33,10 +32,7 @@ public final class Bootstrap {
             .setSpec(settings.getSpec().toBuilder().setName(NAME))
             .setRootCa(root)
             .setFeatureLevel(Features.PROGRAM)
-            .setJoinTokens(
-                JoinTokens.newBuilder()
-                    .setWorker(JoinToken.create(root.getDigest(), random).toString())
-                    .setManager(JoinToken.create(root.getDigest(), random).toString()));
+            .setJoinTokens(JoinToken.createBoth(root, random));
     return ChangeSet.newBuilder()
         .setProposedAt(Times.timestamp(now))
         .addChanges(create(Object.newBuilder().setCluster(cluster).build()))

@@ -3,6 +3,7 @@ package dev.skein.manager;
 import dev.skein.state.ratis.RaftConfig;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
+import io.grpc.ServerInterceptor;
 import java.net.InetSocketAddress;
 import java.security.SecureRandom;
 import java.time.InstantSource;
@@ -15,6 +16,7 @@ import java.util.function.LongSupplier;
 /// @param connectionsMax maximum concurrent connections to that server
 /// @param raft settings of this member of the Raft group
 /// @param server TLS credentials for incoming connections; clients may have no certificate
+/// @param rootCheck refuses calls on connections whose certificate is not trusted any more
 /// @param client TLS credentials for connections to other managers
 /// @param clock timestamps for stored objects
 /// @param steadyClock never jumps; measures how long a node has been silent
@@ -24,6 +26,7 @@ public record ManagerConfig(
     int connectionsMax,
     RaftConfig raft,
     ServerCredentials server,
+    ServerInterceptor rootCheck,
     ChannelCredentials client,
     InstantSource clock,
     InstantSource steadyClock,

@@ -179,7 +179,8 @@ public final class ManagerNode implements AutoCloseable {
               .maxConcurrentCallsPerConnection(CONNECTION_CALLS_MAX)
               .keepAliveTime(IDLE_PROBE_SECONDS, TimeUnit.SECONDS)
               .permitKeepAliveTime(5, TimeUnit.SECONDS)
-              .permitKeepAliveWithoutCalls(true),
+              .permitKeepAliveWithoutCalls(true)
+              .intercept(config.rootCheck()),
           CallerInterceptor.forRemoteCalls(this::roleOf, config.clock()));
     } catch (IOException e) {
       var reason = e.getCause() == null ? e : e.getCause();

@@ -1,6 +1,7 @@
 package dev.skein.node;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ratis.RaftNode;
@@ -9,16 +10,31 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 
 /// A daemon's files, in one directory that only its user can read.
 ///
 /// `node.txt` records the node's membership, and marks it `incomplete` while the node founds or
 /// leaves a swarm. It is deleted last, so state without it means that it was lost.
-record DaemonFiles(Path root) {
-
+final class DaemonFiles {
   private static final int FORMAT = 1;
+
+  private final Path root;
+  private final IdentityStore identityStore;
+
+  DaemonFiles(Path root) {
+    this.root = root;
+    this.identityStore = new IdentityStore(identity(), () -> Files.exists(keys()));
+  }
+
+  Path root() {
+    return root;
+  }
+
+  /// The daemon's only one: it holds the unlock key.
+  IdentityStore identityStore() {
+    return identityStore;
+  }
 
   Path lock() {
     return root.resolve("daemon.lock");
@@ -43,7 +59,7 @@ record DaemonFiles(Path root) {
 
   /// The key that wraps them.
   Path wrappingKey() {
-    return root.resolve("wrapping.key");
+    return root.resolve(IdentityStore.WRAPPING_KEY);
   }
 
   Path worker() {
@@ -95,9 +111,7 @@ record DaemonFiles(Path root) {
     if (Files.exists(record())) {
       writeRecord(readRecord().orElseThrow().toBuilder().setIncomplete(true).build());
     }
-    for (var path : List.of(identity(), keys(), wrappingKey())) {
-      Files.deleteIfExists(path);
-    }
+    identityStore.delete();
     DirectoryTree.delete(worker());
     forgetRaft();
     Files.deleteIfExists(record());
@@ -107,6 +121,7 @@ record DaemonFiles(Path root) {
   /// Deletes the replicated state of a node that is not a manager.
   void forgetRaft() throws IOException {
     RaftNode.forget(raft());
+    Files.deleteIfExists(keys());
     DurableFile.syncDirectory(root);
   }
 }

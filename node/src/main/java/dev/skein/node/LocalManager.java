@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.manager.ManagerConfig;
 import dev.skein.manager.ManagerNode;
 import dev.skein.node.identity.NodeTls;
+import dev.skein.node.identity.RootCheck;
 import dev.skein.proto.v1.DataKey;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.IdSource;
@@ -15,7 +16,6 @@ import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.WrappingKey;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
@@ -114,7 +114,7 @@ final class LocalManager {
         renewer.renewNow();
       }
     }
-    if (!Files.exists(files.wrappingKey())) {
+    if (!files.identityStore().hasWrappingKey()) {
       throw new IOException(
           files.wrappingKey() + " is missing: without it " + files.keys() + " can't be opened");
     }
@@ -161,7 +161,7 @@ final class LocalManager {
   }
 
   private WrappingKey wrappingKey() throws IOException {
-    return WrappingKey.localFile(files.wrappingKey(), random);
+    return files.identityStore().wrappingKey();
   }
 
   private void run(Keyring keyring, List<RaftMember> bootstrap) throws IOException {
@@ -185,6 +185,7 @@ final class LocalManager {
                 OpenFiles.here().rpcConnections(),
                 raft,
                 tls.serverCredentials(),
+                new RootCheck(tls),
                 tls.channelCredentials(),
                 SystemClock.WALL,
                 SystemClock.STEADY,

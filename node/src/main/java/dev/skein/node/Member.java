@@ -11,6 +11,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
+import dev.skein.state.seal.UnlockKey;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
 import io.grpc.Channel;
@@ -49,6 +50,7 @@ final class Member implements AutoCloseable {
   private final CurrentRecord record;
   private final Owner owner;
   private final NodeTls tls;
+  private final IdentityStore identityStore;
   private final ManagerChannels channels;
   private final ManagerGroup group;
   private final CertificateRenewer renewer;
@@ -68,13 +70,14 @@ final class Member implements AutoCloseable {
     this.record = new CurrentRecord(files, record);
     this.owner = owner;
     this.workers = workers;
+    identityStore = files.identityStore();
     tls = new NodeTls(identity, SystemClock.WALL);
     channels = new ManagerChannels(tls.channelCredentials());
     group = new ManagerGroup(this.record, channels, this::runningManager, random);
     renewer =
         new CertificateRenewer(
             tls,
-            new IdentityStore(files.identity()),
+            files.identityStore(),
             group::any,
             new OwnAuthority(files, this::record, this::replica, SystemClock.WALL, random),
             ignored -> renewed(),
@@ -127,6 +130,7 @@ final class Member implements AutoCloseable {
     renewer.start();
     var started = workers.create(record(), channels::now, new Session());
     worker = started;
+    reportRoots();
     started.start();
   }
 
@@ -139,7 +143,7 @@ final class Member implements AutoCloseable {
     if (manager.running() != null && dismissed) {
       LOG.info("this node is no manager any more");
       manager.retire();
-      if (certified) {
+      if (certified || identityStore.unlockKey() != null) {
         renewer.renewNow();
       }
     } else if (!certified || demoted()) {
@@ -169,7 +173,16 @@ final class Member implements AutoCloseable {
     if (running != null) {
       running.certificateChanged();
     }
+    reportRoots();
     owner.roleMayHaveChanged();
+  }
+
+  /// A rotation of the root waits for this.
+  private synchronized void reportRoots() {
+    var running = worker;
+    if (running != null) {
+      running.trusts(tls.identity().trustRoot());
+    }
   }
 
   /// Undoes a failed join.
@@ -219,10 +232,26 @@ final class Member implements AutoCloseable {
 
   /// Receives the managers' messages from the worker's session.
   private final class Session implements AgentListener {
+    private @Nullable String toldKey;
 
     @Override
     public void managersChanged(ManagerList managers) {
       group.update(managers);
+      if (needsOtherKey(managers.getUnlockKeyDigest())
+          || !managers.getTrustRoot().equals(tls.identity().trustRoot())) {
+        renewer.renewNow();
+      }
+    }
+
+    /// Roots and unlock key come with a certificate, from the leader. A manager's own replica would
+    /// not do: after a restart it passes through former keys.
+    private boolean needsOtherKey(String told) {
+      // A renewal under way may bring the key that was told before.
+      var changed = toldKey != null && !toldKey.equals(told);
+      toldKey = told;
+      var has = UnlockKey.digest(identityStore.unlockKey());
+      var isWorker = demoted() && manager.running() == null;
+      return isWorker ? !has.isEmpty() : changed || !has.equals(told);
     }
 
     @Override

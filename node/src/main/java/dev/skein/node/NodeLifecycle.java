@@ -4,7 +4,6 @@ import dev.skein.api.ApiException;
 import dev.skein.api.LocalNode;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.node.identity.Identity;
-import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -93,6 +92,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
         files.forget();
       } else if (record.getIncomplete()) {
         leaver().finish(record);
+      } else if (files.identityStore().isLocked()) {
+        state = LocalNodeState.LOCAL_NODE_STATE_LOCKED;
+        LOG.warn("this manager is locked: run \"skein swarm unlock\"");
       } else {
         activate(restored(record));
         thread.execute(this::follow);
@@ -106,7 +108,8 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
 
   private Member restored(NodeRecord record) throws IOException {
     var identity =
-        new IdentityStore(files.identity())
+        files
+            .identityStore()
             .load()
             .orElseThrow(
                 () ->
@@ -214,6 +217,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   }
 
   private Member foundAgain(InitRequest request) throws Exception {
+    if (isLocked()) {
+      throw new ApiException(503, "this manager is locked: run \"skein swarm unlock\" first");
+    }
     try {
       return founder().foundAgain(request, this::deactivate);
     } catch (Exception e) {
@@ -253,6 +259,11 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   public void leave(boolean force) throws InterruptedException {
     onThread(
         () -> {
+          if (isLocked()) {
+            leaver().leaveLocked(force);
+            deactivate();
+            return "";
+          }
           var leaving = member;
           if (leaving == null) {
             throw new ApiException(503, "This node is not part of a swarm");
@@ -264,6 +275,29 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
 
   private SwarmLeaver leaver() {
     return new SwarmLeaver(files, this::newMember);
+  }
+
+  // ---- autolock
+
+  private boolean isLocked() {
+    return state == LocalNodeState.LOCAL_NODE_STATE_LOCKED;
+  }
+
+  @Override
+  public void unlock(String key) throws InterruptedException {
+    onThread(
+        () -> {
+          if (isLocked()) {
+            Autolock.unlock(files.identityStore(), key);
+            resume();
+          }
+          return "";
+        });
+  }
+
+  @Override
+  public void awaitUnlockKey(String key) {
+    Autolock.await(files.identityStore(), key);
   }
 
   // ---- roles
@@ -364,7 +398,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   }
 
   private void requireInactive() {
-    if (member != null) {
+    if (member != null || isLocked()) {
       throw new ApiException(503, ALREADY);
     }
   }

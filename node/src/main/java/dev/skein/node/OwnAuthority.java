@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.RootAuthority;
 import dev.skein.model.Defaults;
+import dev.skein.model.Roots;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
@@ -10,7 +11,6 @@ import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.KeyFile;
-import dev.skein.state.seal.WrappingKey;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.InstantSource;
@@ -63,14 +63,13 @@ final class OwnAuthority {
     }
     var keys = CertificateRequest.newKeyPair();
     var certificate =
-        RootAuthority.of(cluster.getRootCa(), random)
+        RootAuthority.of(Roots.issuer(cluster), random)
             .issue(
                 CertificateRequest.create(keys),
                 subject,
                 clock.instant(),
                 Defaults.nodeCertificateExpiry(cluster));
-    return Optional.of(
-        Identity.parse(keys.getPrivate(), certificate, cluster.getRootCa().getCertificate()));
+    return Optional.of(Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster)));
   }
 
   private ClusterState lastKnown() throws IOException {
@@ -78,7 +77,7 @@ final class OwnAuthority {
     if (applied.cluster() != null || !RaftNode.hasState(files.raft())) {
       return applied;
     }
-    var wrapping = WrappingKey.localFile(files.wrappingKey(), random);
+    var wrapping = files.identityStore().wrappingKey();
     var stored = new ClusterMachine();
     RaftNode.readStored(files.raft(), stored, KeyFile.load(files.keys(), wrapping, random));
     return stored.state();

@@ -11,7 +11,6 @@ import dev.skein.manager.control.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.node.identity.Identity;
-import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
@@ -26,6 +25,7 @@ import dev.skein.proto.v1.NodeStatus;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.concurrent.ExecutionException;
@@ -86,7 +86,12 @@ final class SwarmFounder {
                 new NodeSubject(nodeId, NodeRole.NODE_ROLE_MANAGER, clusterId),
                 now,
                 expiry);
-    var identity = Identity.parse(keys.getPrivate(), certificate, root.getCertificate());
+    if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
+      settings.setUnlockKey(UnlockKey.generate(random).text());
+    }
+    var identity =
+        Identity.parse(keys.getPrivate(), certificate, root.getCertificate())
+            .withUnlockKey(UnlockKey.of(settings.getUnlockKey()));
     var record =
         addresses.record().toBuilder()
             .setDataPathAddr(dataAddress)
@@ -100,7 +105,7 @@ final class SwarmFounder {
     try {
       files.forget();
       files.writeRecord(record.toBuilder().setIncomplete(true).build());
-      new IdentityStore(files.identity()).save(identity);
+      files.identityStore().save(identity);
       founded.manager().startFirst();
       var node = self(record, identity, request.getAvailability());
       commitFirst(
@@ -230,13 +235,18 @@ final class SwarmFounder {
       throw new ApiException(503, NOT_A_MANAGER);
     }
     var identity =
-        new IdentityStore(files.identity())
+        files
+            .identityStore()
             .load()
             .orElseThrow(() -> new IOException(files.identity() + " is missing"));
     var addresses =
         NodeAddresses.of(record).changed(request.getListenAddr(), request.getAdvertiseAddr());
     requireUnchanged(request);
     var dataAddress = DataPath.address(request.getDataPathAddr());
+    if (request.getSpec().getEncryptionConfig().getAutoLockManagers()
+        && identity.unlockKey() == null) {
+      throw new ApiException(400, "turn autolock on afterwards: skein swarm update --autolock");
+    }
     stop.run();
     requireUsable(addresses);
     var changed =

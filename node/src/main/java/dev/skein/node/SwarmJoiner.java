@@ -6,7 +6,6 @@ import dev.skein.api.ApiException;
 import dev.skein.manager.ca.JoinToken;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.Identity;
-import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.NodeRecord;
@@ -100,7 +99,7 @@ final class SwarmJoiner {
     var joined = members.apply(record, identity);
     try {
       files.forget();
-      new IdentityStore(files.identity()).save(identity);
+      files.identityStore().save(identity);
       files.writeRecord(record);
       followSoon(joined);
     } catch (LateException e) {

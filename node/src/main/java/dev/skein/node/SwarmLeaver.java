@@ -2,7 +2,6 @@ package dev.skein.node;
 
 import dev.skein.api.ApiException;
 import dev.skein.node.identity.Identity;
-import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import java.io.IOException;
 import java.util.function.BiFunction;
@@ -39,6 +38,19 @@ final class SwarmLeaver {
     clearUp(leaving.record().getNodeId());
   }
 
+  /// Leaves without the unlock key, and so without telling the other managers.
+  void leaveLocked(boolean force) throws IOException {
+    if (!force) {
+      throw new ApiException(
+          503,
+          "Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this"
+              + " message.");
+    }
+    var record = files.readRecord().orElseThrow().toBuilder().setIncomplete(true).build();
+    files.writeRecord(record);
+    finish(record);
+  }
+
   /// Why a manager should not leave without force, in Docker's words.
   private static String whyNotLeave(int managers) {
     var text =
@@ -61,8 +73,10 @@ final class SwarmLeaver {
   /// Finishes an interrupted leave, or undoes an interrupted founding.
   void finish(NodeRecord record) throws IOException {
     LOG.info("clears up what is left of this node's former swarm");
-    if (!record.getRaftId().isEmpty() && record.getManagersCount() > 1) {
-      var identity = new IdentityStore(files.identity()).load();
+    if (!record.getRaftId().isEmpty()
+        && record.getManagersCount() > 1
+        && !files.identityStore().isLocked()) {
+      var identity = files.identityStore().load();
       if (identity.isPresent()) {
         try (var leaving = members.apply(record, identity.get())) {
           leaving.group().leave();

@@ -45,6 +45,7 @@ public final class NodeDescriber {
   private final Map<String, String> labels;
   private final List<GenericResource> genericResources;
   private final Collection<TaskRuntime> runtimes;
+  private volatile String trustRoot = "";
 
   /// @param version this program's version
   /// @param hostname the user's choice, or "" for the machine's name
@@ -61,6 +62,10 @@ public final class NodeDescriber {
     this.labels = Map.copyOf(labels);
     this.genericResources = List.copyOf(genericResources);
     this.runtimes = runtimes;
+  }
+
+  void trusts(String roots) {
+    trustRoot = roots;
   }
 
   /// The node's current description. Reads small kernel files.
@@ -95,6 +100,9 @@ public final class NodeDescriber {
       }
     }
     described.addCapabilities(user());
+    if (!trustRoot.isEmpty()) {
+      described.getTlsInfoBuilder().setTrustRoot(trustRoot);
+    }
     return described.build();
   }
 

@@ -249,6 +249,12 @@ public final class WorkerNode implements AutoCloseable {
     }
   }
 
+  /// Tells the managers which root certificates this node trusts, PEM.
+  public void trusts(String roots) {
+    describer.trusts(roots);
+    var _ = agent.thenAccept(present -> present.describe(description()));
+  }
+
   /// This node's description for the managers.
   public NodeDescription description() {
     var description = describer.describe().toBuilder();

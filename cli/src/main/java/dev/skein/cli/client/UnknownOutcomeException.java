@@ -20,7 +20,7 @@ public final class UnknownOutcomeException extends IOException {
   /// The command that shows the object to be changed.
   private static String look(String target, @Nullable JsonElement body) {
     String path = target.split("\\?", 2)[0];
-    for (String kind : new String[] {"service", "node", "config"}) {
+    for (String kind : new String[] {"service", "node", "config", "secret"}) {
       String start = "/" + kind + "s/";
       int at = path.indexOf(start);
       if (at >= 0) {

@@ -64,6 +64,12 @@ final class InfoCommand {
       if (manager) {
         sheet.innerIf("ClusterID", Json.text(info, "Swarm.Cluster.ID"));
         sheet.innerIf("Feature Level", Json.text(info, "Swarm.Cluster.FeatureLevel"));
+        sheet.innerIf(
+            "Autolock Managers",
+            Json.text(info, "Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers"));
+        if (Json.flag(info, "Swarm.Cluster.RootRotationInProgress")) {
+          sheet.inner("Root Rotation", "in progress");
+        }
         sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
         sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
       }

@@ -35,13 +35,13 @@ final class NodeListing {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     List<JsonObject> nodes = new ArrayList<>();
-    String self = "";
+    JsonObject info = new JsonObject();
     for (JsonElement node :
         client.list(Query.of("/nodes").filters(Filters.of(arguments)).toString())) {
       nodes.add(node.getAsJsonObject());
     }
     if (!arguments.is("quiet") || arguments.has("format")) {
-      self = Json.text(client.object("/info"), "Swarm.NodeID");
+      info = client.object("/info");
     }
     // Not Comparator.comparing: the startup cache can't hold its lambda.
     nodes.sort(
@@ -50,7 +50,7 @@ final class NodeListing {
                 Json.text(a, "Description.Hostname"), Json.text(b, "Description.Hostname")));
     Listing listing = listing();
     for (JsonObject node : nodes) {
-      listing.add(row(node, self));
+      listing.add(row(node, info));
     }
     context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
     return ExitCode.SUCCESS;
@@ -79,19 +79,27 @@ final class NodeListing {
         : Human.capital(Json.text(node, "ManagerStatus.Reachability"));
   }
 
-  private static JsonObject row(JsonObject node, String self) {
+  private static String tlsStatus(JsonObject node, JsonObject info) {
+    String has = Json.text(node, "Description.TLSInfo.TrustRoot");
+    String wanted = Json.text(info, "Swarm.Cluster.TLSInfo.TrustRoot");
+    if (has.isEmpty() || wanted.isEmpty()) {
+      return "Unknown";
+    }
+    return has.equals(wanted) ? "Ready" : "Needs Rotation";
+  }
+
+  private static JsonObject row(JsonObject node, JsonObject info) {
     JsonObject row = new JsonObject();
     String id = Json.text(node, "ID");
     row.addProperty("ID", id);
-    row.addProperty("Self", id.equals(self));
+    row.addProperty("Self", id.equals(Json.text(info, "Swarm.NodeID")));
     row.addProperty("Hostname", Json.text(node, "Description.Hostname"));
     row.addProperty("Status", Human.capital(Json.text(node, "Status.State")));
     row.addProperty("Availability", Human.capital(Json.text(node, "Spec.Availability")));
     row.addProperty("ManagerStatus", managerStatus(node));
     row.addProperty("EngineVersion", Json.text(node, "Description.Engine.EngineVersion"));
     row.addProperty("FeatureLevel", Json.text(node, "Description.FeatureLevel"));
-    row.addProperty(
-        "TLSStatus", Json.at(node, "Description.TLSInfo.TrustRoot") == null ? "Unknown" : "Ready");
+    row.addProperty("TLSStatus", tlsStatus(node, info));
     row.addProperty("Address", Json.text(node, "Status.Addr"));
     return row;
   }

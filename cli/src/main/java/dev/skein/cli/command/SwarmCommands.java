@@ -44,7 +44,7 @@ final class SwarmCommands {
   private static final Flag AVAILABILITY =
       Flag.choice("availability", "What the node may be given", "active", "pause", "drain")
           .byDefault("active");
-  private static final Flag CERT_EXPIRY =
+  static final Flag CERT_EXPIRY =
       Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
   private static final Flag HEARTBEAT =
       Flag.duration("dispatcher-heartbeat", "How often nodes report to a manager");
@@ -82,6 +82,9 @@ final class SwarmCommands {
                 "join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
             new Entry("leave", "Leave the swarm", SwarmCommands::leave),
             new Entry("update", "Change the swarm's settings", SwarmCommands::update),
+            new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
+            new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
+            new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
             new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
             new Entry(
                 "consolidate",
@@ -101,6 +104,7 @@ final class SwarmCommands {
             HISTORY.byDefault("5"),
             SNAPSHOT_INTERVAL.byDefault("10000"),
             STRATEGY.byDefault("spread"),
+            SwarmLock.AUTOLOCK,
             POOL,
             POOL_MASK,
             DATA_PORT,
@@ -145,11 +149,17 @@ final class SwarmCommands {
       context.println(
           "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
               + " instructions.\n");
+      if (arguments.is("autolock")) {
+        SwarmLock.printKey(context, client, false);
+      }
     }
     return ExitCode.SUCCESS;
   }
 
-  private static void applySettings(JsonObject spec, Arguments arguments) {
+  static void applySettings(JsonObject spec, Arguments arguments) {
+    if (arguments.has("autolock")) {
+      Json.make(spec, "EncryptionConfig").addProperty("AutoLockManagers", arguments.is("autolock"));
+    }
     arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
     arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
     arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
@@ -233,8 +243,8 @@ final class SwarmCommands {
     return ExitCode.SUCCESS;
   }
 
-  private static void change(
-      EngineClient client, Consumer<Query> ask, Consumer<JsonObject> editSpec) throws IOException {
+  static void change(EngineClient client, Consumer<Query> ask, Consumer<JsonObject> editSpec)
+      throws IOException {
     client.change(
         () -> {
           JsonObject swarm = client.object("/swarm");
@@ -281,7 +291,14 @@ final class SwarmCommands {
 
   static Leaf update() {
     return Leaf.of("[OPTIONS]", "Change the swarm's settings.")
-        .flags(CERT_EXPIRY, HEARTBEAT, HISTORY, SNAPSHOT_INTERVAL, STRATEGY, AUTO_REBALANCE)
+        .flags(
+            CERT_EXPIRY,
+            HEARTBEAT,
+            HISTORY,
+            SNAPSHOT_INTERVAL,
+            STRATEGY,
+            AUTO_REBALANCE,
+            SwarmLock.AUTOLOCK)
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
@@ -290,8 +307,11 @@ final class SwarmCommands {
             (context, arguments) -> {
               try (EngineClient client = context.client()) {
                 change(client, query -> {}, spec -> applySettings(spec, arguments));
+                context.println("Swarm updated.");
+                if (arguments.is("autolock")) {
+                  SwarmLock.printKey(context, client, false);
+                }
               }
-              context.println("Swarm updated.");
               return ExitCode.SUCCESS;
             });
   }

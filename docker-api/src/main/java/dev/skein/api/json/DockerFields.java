@@ -29,9 +29,7 @@ final class DockerFields {
           "skein.v1.ClusterSpec",
           lower("TaskDefaults"),
           "skein.v1.CaConfig",
-          lower("ExternalCAs", "ForceRotate", "SigningCACert", "SigningCAKey"),
-          "skein.v1.InitRequest",
-          lower("AutoLockManagers"));
+          lower("ExternalCAs", "SigningCACert", "SigningCAKey"));
 
   /// Fields that Skein leaves out on purpose, with the reason.
   private static final Map<String, String> REASONS =

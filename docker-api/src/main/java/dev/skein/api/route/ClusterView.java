@@ -3,6 +3,7 @@ package dev.skein.api.route;
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Defaults;
+import dev.skein.model.Roots;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ObjectKind;
@@ -41,8 +42,13 @@ final class ClusterView {
     var shown = cluster.toBuilder().clearJoinTokens();
     insertDefaults(shown);
     var json = ProtoJson.toJson(shown.build());
-    json.add("TLSInfo", tlsInfo(cluster.getRootCa().getCertificate()));
-    json.addProperty("RootRotationInProgress", false);
+    // Docker's client counts the nodes whose issuer is this one.
+    var goal =
+        cluster.hasRootRotation() ? cluster.getRootRotation().getNext() : cluster.getRootCa();
+    var tls = tlsInfo(goal.getCertificate());
+    tls.addProperty("TrustRoot", Roots.trusted(cluster));
+    json.add("TLSInfo", tls);
+    json.addProperty("RootRotationInProgress", cluster.hasRootRotation());
     return json;
   }
 
@@ -65,7 +71,7 @@ final class ClusterView {
     }
   }
 
-  /// A root certificate in Docker's format.
+  /// Root certificates, the issuer first, in Docker's format.
   static JsonObject tlsInfo(String trustRoot) {
     var json = new JsonObject();
     if (trustRoot.isEmpty()) {
@@ -83,7 +89,7 @@ final class ClusterView {
       json.addProperty(
           "CertIssuerPublicKey", base64.encodeToString(certificate.getPublicKey().getEncoded()));
     } catch (CertificateException e) {
-      throw new IllegalStateException("the cluster's root certificate can't be read", e);
+      // A node may report anything; it then has no issuer.
     }
     return json;
   }

@@ -7,12 +7,15 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.proto.v1.LeadNodeRequest;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import io.grpc.StatusException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /// `/nodes`: the swarm's nodes.
 final class NodeRoutes {
@@ -36,21 +39,28 @@ final class NodeRoutes {
   private Response list(Request request) throws StatusException, InterruptedException {
     var nodes = new JsonArray();
     var found = control.list(ObjectKind.OBJECT_KIND_NODE, Queries.filters(request), false);
-    var tls = tlsInfo();
-    found.getObjectsList().forEach(object -> nodes.add(Views.node(object.getNode(), tls)));
+    var parsed = new HashMap<String, JsonObject>();
+    found.getObjectsList().forEach(object -> nodes.add(view(object.getNode(), parsed)));
     return Response.json(nodes).at(found.getIndex());
   }
 
   private Response inspect(Request request) throws StatusException {
     var found = control.get(ObjectKind.OBJECT_KIND_NODE, request.parameter("id"));
-    return Response.json(Views.node(found.getObject().getNode(), tlsInfo())).at(found.getIndex());
+    return Response.json(view(found.getObject().getNode(), new HashMap<>())).at(found.getIndex());
   }
 
-  /// The root certificate that all nodes trust, from this manager's own replica: it rarely changes.
-  private JsonObject tlsInfo() {
+  /// @param parsed remembers root certificates, which most nodes share
+  private JsonObject view(Node shown, Map<String, JsonObject> parsed) {
+    var roots = shown.getDescription().getTlsInfo().getTrustRoot();
+    return Views.node(
+        shown, parsed.computeIfAbsent(roots.isEmpty() ? root() : roots, ClusterView::tlsInfo));
+  }
+
+  /// For nodes that have reported none: the cluster's root, from this manager's own replica.
+  private String root() {
     var replica = node.replica();
     var cluster = replica == null ? null : replica.cluster();
-    return ClusterView.tlsInfo(cluster == null ? "" : cluster.getRootCa().getCertificate());
+    return cluster == null ? "" : cluster.getRootCa().getCertificate();
   }
 
   private Response update(Request request) throws StatusException {

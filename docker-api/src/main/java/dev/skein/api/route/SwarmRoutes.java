@@ -2,7 +2,6 @@ package dev.skein.api.route;
 
 import static dev.skein.api.ApiException.badRequest;
 import static dev.skein.api.ApiException.unavailable;
-import static dev.skein.api.ApiException.unsupported;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
@@ -17,6 +16,7 @@ import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeState;
+import dev.skein.proto.v1.UnlockRequest;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import io.grpc.StatusException;
 import java.util.List;
@@ -55,7 +55,11 @@ final class SwarmRoutes {
 
   private Response init(Request request) throws InterruptedException {
     var init = Queries.body(request, InitRequest.getDefaultInstance());
-    refuseAutolock(init.getSpec());
+    if (init.getAutoLockManagers()) {
+      var locked = init.toBuilder();
+      locked.getSpecBuilder().getEncryptionConfigBuilder().setAutoLockManagers(true);
+      init = locked.build();
+    }
     var name = init.getSpec().getName();
     if (!name.isEmpty() && !name.equals("default")) {
       throw badRequest("swarm spec must be named \"default\", not \"" + name + "\"");
@@ -89,39 +93,37 @@ final class SwarmRoutes {
   }
 
   private Response update(Request request) throws StatusException {
-    if (request.flag("rotateManagerUnlockKey")) {
-      throw unsupported("locking managers is not supported yet, so that there is no unlock key");
-    }
+
     var spec = Queries.body(request, ClusterSpec.getDefaultInstance());
-    refuseAutolock(spec);
+
     var update =
         UpdateClusterRequest.newBuilder()
             .setVersion(Queries.version(request, "swarm"))
             .setSpec(spec)
             .setKeepBeyondDocker(request.isDockers())
+            .setRotateUnlockKey(request.flag("rotateManagerUnlockKey"))
             .setRotateWorkerToken(request.flag("rotateWorkerToken"))
             .setRotateManagerToken(request.flag("rotateManagerToken"));
     var updated = control.call().updateCluster(update.build());
+    node.awaitUnlockKey(updated.getCluster().getUnlockKey());
     return new Response.Empty(200).at(updated.getIndex());
   }
 
-  private static void refuseAutolock(ClusterSpec spec) {
-    if (spec.getEncryptionConfig().getAutoLockManagers()) {
-      throw unsupported("EncryptionConfig.AutoLockManagers: locking managers is not supported yet");
-    }
-  }
-
-  private Response unlockKey(Request request) {
-    control.requireManager();
+  private Response unlockKey(Request request) throws StatusException, InterruptedException {
     var json = new JsonObject();
-    json.addProperty("UnlockKey", "");
+    json.addProperty("UnlockKey", clusters.read().getUnlockKey());
     return Response.json(json);
   }
 
-  private Response unlock(Request request) {
-    if (node.info().getLocalNodeState() == LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
+  private Response unlock(Request request) throws InterruptedException {
+    var state = node.info().getLocalNodeState();
+    if (state == LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
       throw unavailable("This node is not part of a swarm");
     }
-    throw new ApiException(409, "swarm is not locked");
+    if (state != LocalNodeState.LOCAL_NODE_STATE_LOCKED) {
+      throw new ApiException(409, "swarm is not locked");
+    }
+    node.unlock(Queries.body(request, UnlockRequest.getDefaultInstance()).getUnlockKey());
+    return new Response.Empty(200);
   }
 }

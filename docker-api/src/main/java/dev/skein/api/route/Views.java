@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class Views {
   private Views() {}
 
-  /// @param tls details of the cluster's root certificate
+  /// @param tls details of the node's root certificates
   static JsonObject node(Node node, JsonObject tls) {
     var json = ProtoJson.toJson(node);
     // Docker's clients read these without a check.

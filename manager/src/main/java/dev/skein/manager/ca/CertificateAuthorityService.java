@@ -9,6 +9,7 @@ import dev.skein.manager.dispatch.Intake;
 import dev.skein.manager.dispatch.ReportedAddress;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.model.Defaults;
+import dev.skein.model.Roots;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Change;
@@ -75,10 +76,13 @@ public final class CertificateAuthorityService
       GetRootCertificateRequest request, StreamObserver<GetRootCertificateResponse> observer) {
     Answer.to(
         observer,
-        () ->
-            GetRootCertificateResponse.newBuilder()
-                .setCertificate(cluster(store.state()).getRootCa().getCertificate())
-                .build());
+        () -> {
+          var cluster = cluster(store.state());
+          return GetRootCertificateResponse.newBuilder()
+              .setCertificate(cluster.getRootCa().getCertificate())
+              .setCrossSigned(cluster.getRootRotation().getCrossSigned())
+              .build();
+        });
   }
 
   @Override
@@ -252,7 +256,7 @@ public final class CertificateAuthorityService
     String certificate;
     try {
       certificate =
-          RootAuthority.of(cluster.getRootCa(), random)
+          RootAuthority.of(Roots.issuer(cluster), random)
               .issue(
                   request,
                   new NodeSubject(node.getId(), node.getRole(), cluster.getId()),
@@ -268,11 +272,16 @@ public final class CertificateAuthorityService
                 .setProposedAt(Times.timestamp(now))
                 .addChanges(change.apply(Object.newBuilder().setNode(node).build()))
                 .build()));
+    if (!Roots.trusted(cluster(store.state())).equals(Roots.trusted(cluster))) {
+      // The rotation did not wait for a node that it did not know yet.
+      throw Status.ABORTED.withDescription("the root is being rotated; try again").asException();
+    }
     return IssueCertificateResponse.newBuilder()
         .setNodeId(node.getId())
         .setCertificate(certificate)
         .setRole(node.getRole())
-        .setTrustRoot(cluster.getRootCa().getCertificate())
+        .setTrustRoot(Roots.trusted(cluster))
+        .setUnlockKey(node.getRole() == NodeRole.NODE_ROLE_MANAGER ? cluster.getUnlockKey() : "")
         .build();
   }
 

@@ -1,5 +1,7 @@
 package dev.skein.manager.ca;
 
+import dev.skein.proto.v1.JoinTokens;
+import dev.skein.proto.v1.RootCa;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -27,6 +29,14 @@ public record JoinToken(String digest, String secret) {
     var secret = new byte[SECRET_BYTES];
     random.nextBytes(secret);
     return new JoinToken(rootDigest, Base36.encode(secret, SECRET_WIDTH));
+  }
+
+  /// New tokens for workers and for managers.
+  public static JoinTokens createBoth(RootCa root, SecureRandom random) {
+    return JoinTokens.newBuilder()
+        .setWorker(create(root.getDigest(), random).toString())
+        .setManager(create(root.getDigest(), random).toString())
+        .build();
   }
 
   /// Parses a join token.

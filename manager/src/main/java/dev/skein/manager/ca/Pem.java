@@ -36,6 +36,14 @@ public final class Pem {
     return text.toString();
   }
 
+  public static String encode(X509Certificate certificate) {
+    try {
+      return encode(CERTIFICATE, certificate.getEncoded());
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
   /// The content (DER) of the first object in `pem`.
   ///
   /// @throws IllegalArgumentException if `pem` is unreadable or its first object has another type

@@ -2,6 +2,7 @@ package dev.skein.manager.ca;
 
 import dev.skein.manager.auth.NodeSubject;
 import dev.skein.proto.v1.RootCa;
+import dev.skein.proto.v1.RootRotation;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
 import java.security.PrivateKey;
@@ -48,6 +49,27 @@ public final class RootAuthority {
   /// Creates the root certificate and key of a new cluster.
   public static RootCa create(Instant now, SecureRandom random) {
     var keys = CertificateRequest.newKeyPair();
+    var certificate = certifyRoot(keys.getPublic(), keys.getPrivate(), now, random);
+    return RootCa.newBuilder()
+        .setCertificate(certificate)
+        .setKey(Pem.encode(Pem.PRIVATE_KEY, keys.getPrivate().getEncoded()))
+        .setDigest(JoinToken.digestOf(certificate))
+        .build();
+  }
+
+  /// Begins to replace this root by a new one.
+  public RootRotation rotation(Instant now) {
+    var next = create(now, random);
+    var nextKey = Pem.certificates(next.getCertificate()).getFirst().getPublicKey();
+    return RootRotation.newBuilder()
+        .setNext(next)
+        .setCrossSigned(certifyRoot(nextKey, key, now, random))
+        .setJoinTokens(JoinToken.createBoth(next, random))
+        .build();
+  }
+
+  private static String certifyRoot(
+      PublicKey holder, PrivateKey signer, Instant now, SecureRandom random) {
     var subject = new X500Principal("CN=swarm-ca");
     try {
       var builder =
@@ -57,16 +79,11 @@ public final class RootAuthority {
               Date.from(now.minus(BACKDATED)),
               Date.from(now.plus(ROOT_EXPIRY)),
               subject,
-              keys.getPublic());
+              holder);
       builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(0));
       builder.addExtension(
           Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign | KeyUsage.cRLSign));
-      var certificate = Pem.encode(Pem.CERTIFICATE, sign(builder, keys.getPrivate()).getEncoded());
-      return RootCa.newBuilder()
-          .setCertificate(certificate)
-          .setKey(Pem.encode(Pem.PRIVATE_KEY, keys.getPrivate().getEncoded()))
-          .setDigest(JoinToken.digestOf(certificate))
-          .build();
+      return Pem.encode(Pem.CERTIFICATE, sign(builder, signer).getEncoded());
     } catch (CertIOException | GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }

@@ -101,7 +101,7 @@ public final class Admission {
       case Mutation.RemoveObject(var request)
           when request.getKind() == ObjectKind.OBJECT_KIND_NETWORK ->
           NetworkAdmission.remove(state, request.getRef());
-      case Mutation.UpdateCluster(var request) -> cluster.update(state, request);
+      case Mutation.UpdateCluster(var request, var now) -> cluster.update(state, request, now);
       case Mutation.CreateObject(var request, var id) ->
           admissionOf(request.getObject()).create(state, request, id);
       case Mutation.UpdateObject update ->

@@ -1,20 +1,27 @@
 package dev.skein.manager.control;
 
 import static dev.skein.manager.control.Rejection.invalid;
+import static dev.skein.manager.control.Rejection.precondition;
 
 import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.ca.RootAuthority;
 import dev.skein.manager.control.Admission.Admitted;
 import dev.skein.model.Defaults;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.RaftConfig;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
+import dev.skein.state.seal.UnlockKey;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.Instant;
 
-/// Validates changes to the cluster's spec and join tokens.
+/// Validates changes to the cluster's spec, join tokens, unlock key and root.
 final class ClusterAdmission {
   /// With shorter periods, managers of a full cluster would mostly handle heartbeats.
   private static final Duration HEARTBEAT_MIN = Duration.ofMillis(100);
@@ -25,7 +32,7 @@ final class ClusterAdmission {
     this.random = random;
   }
 
-  Admitted update(ClusterState state, UpdateClusterRequest request) throws Rejection {
+  Admitted update(ClusterState state, UpdateClusterRequest request, Instant now) throws Rejection {
     var cluster = Lookup.cluster(state);
     Admission.requireVersion(
         request.hasVersion(),
@@ -57,7 +64,48 @@ final class ClusterAdmission {
     if (request.getRotateManagerToken()) {
       updated.getJoinTokensBuilder().setManager(JoinToken.create(digest, random).toString());
     }
+    lock(updated, request.getRotateUnlockKey());
+    rotateRoot(state, updated, now);
     return Admitted.of(cluster.getId(), ChangeSets.update(updated.build()));
+  }
+
+  private void lock(Cluster.Builder cluster, boolean rotate) throws Rejection {
+    if (!cluster.getSpec().getEncryptionConfig().getAutoLockManagers()) {
+      if (rotate) {
+        throw precondition("cannot rotate because autolock is not turned on");
+      }
+      cluster.clearUnlockKey();
+    } else if (rotate || cluster.getUnlockKey().isEmpty()) {
+      cluster.setUnlockKey(UnlockKey.generate(random).text());
+    }
+  }
+
+  /// Begins a rotation if the spec counts one more. The count never falls: clients may leave it
+  // out.
+  private void rotateRoot(ClusterState state, Cluster.Builder cluster, Instant now)
+      throws Rejection {
+    var before = Lookup.cluster(state).getSpec().getCaConfig().getForceRotate();
+    var asked = cluster.getSpec().getCaConfig().getForceRotate();
+    if (asked < before) {
+      cluster.getSpecBuilder().getCaConfigBuilder().setForceRotate(before);
+    }
+    if (asked <= before) {
+      return;
+    }
+    if (cluster.hasRootRotation()) {
+      throw precondition(
+          "the root is being rotated already: \"skein swarm ca --wait\" shows the nodes that it"
+              + " waits for");
+    }
+    for (var node : state.nodes().values()) {
+      // Managers learn a node's platform and level when it first connects.
+      if (node.getDescription().hasPlatform()
+          && Features.level(node) < Feature.FEATURE_CONTAINERS_VALUE) {
+        throw precondition(
+            "node %s can't follow a rotation: update skein on it", Lookup.name(node));
+      }
+    }
+    cluster.setRootRotation(RootAuthority.of(cluster.getRootCa(), random).rotation(now));
   }
 
   /// Accepts only Docker's defaults, which Docker's clients send back. Election timing and log
@@ -100,8 +148,5 @@ final class ClusterAdmission {
         ca.hasNodeCertExpiry(),
         ca.getNodeCertExpiry(),
         Defaults.NODE_CERTIFICATE_EXPIRY_MIN);
-    if (spec.getEncryptionConfig().getAutoLockManagers()) {
-      throw invalid("autolock is not available: leave it off");
-    }
   }
 }

@@ -390,7 +390,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var done = commit(new Mutation.UpdateCluster(request));
+          var done = commit(new Mutation.UpdateCluster(request, clock.instant()));
           try {
             return UpdateClusterResponse.newBuilder()
                 .setCluster(ObjectView.cluster(Lookup.cluster(store.state())))

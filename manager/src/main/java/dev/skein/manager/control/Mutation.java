@@ -68,6 +68,6 @@ public sealed interface Mutation {
   /// Removes such an object.
   record RemoveObject(RemoveObjectRequest request) implements Mutation {}
 
-  /// Changes the cluster's spec or join tokens.
-  record UpdateCluster(UpdateClusterRequest request) implements Mutation {}
+  /// Changes the cluster's spec, join tokens, unlock key or root.
+  record UpdateCluster(UpdateClusterRequest request, Instant now) implements Mutation {}
 }

@@ -101,11 +101,16 @@ final class ObjectView {
     return shown.build();
   }
 
-  /// Removes the root's private key.
+  /// Removes the roots' private keys.
   static Cluster cluster(Cluster cluster) {
-    return cluster.hasRootCa()
-        ? cluster.toBuilder().setRootCa(cluster.getRootCa().toBuilder().clearKey()).build()
-        : cluster;
+    var shown = cluster.toBuilder();
+    if (cluster.hasRootCa()) {
+      shown.getRootCaBuilder().clearKey();
+    }
+    if (cluster.hasRootRotation()) {
+      shown.getRootRotationBuilder().getNextBuilder().clearKey();
+    }
+    return shown.build();
   }
 
   /// The service's name and the spec that the task runs. If the service no longer has that

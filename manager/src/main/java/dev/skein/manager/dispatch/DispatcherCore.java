@@ -3,6 +3,7 @@ package dev.skein.manager.dispatch;
 import dev.skein.manager.network.NetworkFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
+import dev.skein.model.Roots;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
@@ -34,6 +35,7 @@ import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import dev.skein.state.Resync;
 import dev.skein.state.WatchEvent;
+import dev.skein.state.seal.UnlockKey;
 import io.grpc.Status;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -540,7 +542,8 @@ public final class DispatcherCore {
     var list = ManagerList.newBuilder();
     Cluster cluster = state.cluster();
     if (cluster != null) {
-      list.setTrustRoot(cluster.getRootCa().getCertificate());
+      list.setTrustRoot(Roots.trusted(cluster))
+          .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
     }
     for (Node node : state.nodes().values()) {
       var addr = node.getManagerStatus().getAddr();

@@ -42,6 +42,8 @@ import org.jspecify.annotations.Nullable;
 /// be able to read the log. [#remarks] lists the changes. Use a new instance per message; not
 /// thread-safe.
 public final class Intake {
+  /// Room for the two roots of a rotation.
+  private static final int ROOTS_CHARS = 2_048;
 
   /// Maximum characters of a host name or an address: the longest DNS name.
   public static final int HOSTNAME_CHARS = 253;
@@ -112,6 +114,11 @@ public final class Intake {
     }
     if (told.hasEngine()) {
       taken.setEngine(engine(told.getEngine()));
+    }
+    if (told.hasTlsInfo()) {
+      taken
+          .getTlsInfoBuilder()
+          .setTrustRoot(text("root certificates", told.getTlsInfo().getTrustRoot(), ROOTS_CHARS));
     }
     taken.setMaxTasks((int) amount("tasks", told.getMaxTasks()));
     taken.setFeatureLevel((int) amount("feature level", told.getFeatureLevel()));

@@ -2,6 +2,7 @@ package dev.skein.manager.loop;
 
 import dev.skein.manager.allocate.AddressPlanner;
 import dev.skein.manager.allocate.AllocatePlanner;
+import dev.skein.manager.ca.RotationPlanner;
 import dev.skein.manager.member.FeaturePlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
@@ -31,6 +32,7 @@ public final class Planners {
     return List.of(
         new FeaturePlanner(Features.PROGRAM),
         new ClaimPlanner(),
+        new RotationPlanner(),
         new AllocatePlanner(),
         new AddressPlanner(),
         new RunPlanner(),

@@ -50,8 +50,8 @@ public final class ManagerChannels implements AutoCloseable {
   /// Uses new connections for new calls, because a connection keeps the certificate that it was
   /// opened with. Running calls continue.
   public synchronized void renew() {
-    channels.values().forEach(ManagedChannel::shutdown);
-    channels.clear();
+    // Not shutdown: it would fail a call that has just taken its channel.
+    channels.values().forEach(ManagedChannel::enterIdle);
   }
 
   /// Ends every connection and the calls on it.

@@ -431,7 +431,7 @@ class AdmissionTest {
     var before = Objects.requireNonNull(state().cluster()).getJoinTokens();
     admit(
         new Mutation.UpdateCluster(
-            UpdateClusterRequest.newBuilder().setRotateWorkerToken(true).build()));
+            UpdateClusterRequest.newBuilder().setRotateWorkerToken(true).build(), NOW));
     var after = Objects.requireNonNull(state().cluster()).getJoinTokens();
     assertThat(after.getWorker())
         .isNotEqualTo(before.getWorker())
@@ -492,7 +492,7 @@ class AdmissionTest {
   }
 
   private static Mutation cluster(ClusterSpec spec) {
-    return new Mutation.UpdateCluster(UpdateClusterRequest.newBuilder().setSpec(spec).build());
+    return new Mutation.UpdateCluster(UpdateClusterRequest.newBuilder().setSpec(spec).build(), NOW);
   }
 
   private static ServiceSpec replicas(long replicas) {

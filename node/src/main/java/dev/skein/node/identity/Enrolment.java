@@ -2,10 +2,11 @@ package dev.skein.node.identity;
 
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.JoinToken;
-import dev.skein.manager.ca.Pem;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
+import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.IssueCertificateRequest;
+import dev.skein.state.seal.UnlockKey;
 import io.grpc.Channel;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
@@ -41,15 +42,13 @@ public final class Enrolment {
       IssueCertificateRequest request,
       InstantSource clock) {
     var root = rootOf(manager);
-    if (!token.isFor(root)) {
+    if (!token.isFor(root.getCertificate())) {
       throw new IllegalArgumentException(
           "remote CA does not match fingerprint: the manager at "
               + manager
-              + " is of another swarm than the join token");
+              + " is of another swarm than the join token, or its root was rotated since");
     }
-    var trusting =
-        Handshake.client(
-            null, JoinTrust.managersOf(Pem.certificates(root).getFirst(), clock.instant()));
+    var trusting = Handshake.client(null, JoinTrust.managersOf(root, clock.instant()));
     return over(
         Grpc.newChannelBuilder(manager, trusting).build(),
         channel -> issue(channel, keys, request.toBuilder().setToken(token.toString()).build()));
@@ -83,18 +82,18 @@ public final class Enrolment {
         CertificateAuthorityGrpc.newBlockingStub(channel)
             .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS)
             .issueCertificate(request.toBuilder().setCsr(CertificateRequest.create(keys)).build());
-    return Identity.parse(keys.getPrivate(), answer.getCertificate(), answer.getTrustRoot());
+    return Identity.parse(keys.getPrivate(), answer.getCertificate(), answer.getTrustRoot())
+        .withUnlockKey(UnlockKey.of(answer.getUnlockKey()));
   }
 
-  private static String rootOf(String manager) {
+  private static GetRootCertificateResponse rootOf(String manager) {
     var trustingNobody = Handshake.client(null, JoinTrust.anyServer());
     return over(
         Grpc.newChannelBuilder(manager, trustingNobody).build(),
         channel ->
             CertificateAuthorityGrpc.newBlockingStub(channel)
                 .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS)
-                .getRootCertificate(GetRootCertificateRequest.getDefaultInstance())
-                .getCertificate());
+                .getRootCertificate(GetRootCertificateRequest.getDefaultInstance()));
   }
 
   private static <T> T over(ManagedChannel channel, Function<Channel, T> call) {

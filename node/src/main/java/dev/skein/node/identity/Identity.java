@@ -3,13 +3,42 @@ package dev.skein.node.identity;
 import dev.skein.manager.auth.NodeSubject;
 import dev.skein.manager.auth.Validity;
 import dev.skein.manager.ca.Pem;
+import dev.skein.state.seal.UnlockKey;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// A node's private key, its certificate, and the root certificate that the cluster trusts.
-public record Identity(PrivateKey key, X509Certificate certificate, X509Certificate root) {
+/// A node's private key, its certificate, and the root certificates that it trusts.
+///
+/// @param roots the certificate's issuer first; two during a rotation
+/// @param unlockKey seals a manager's identity on disk; null without autolock
+public record Identity(
+    PrivateKey key,
+    X509Certificate certificate,
+    List<X509Certificate> roots,
+    @Nullable UnlockKey unlockKey) {
+  /// @throws IllegalArgumentException if the first root did not sign the certificate
+  public Identity {
+    roots = List.copyOf(roots);
+    TrustedSubject.requireSignedBy(roots.subList(0, 1), certificate);
+  }
+
+  /// The root that issued the certificate.
+  public X509Certificate root() {
+    return roots.getFirst();
+  }
+
+  /// The roots as managers send them, PEM.
+  public String trustRoot() {
+    return roots.stream().map(Pem::encode).collect(Collectors.joining());
+  }
+
+  public Identity withUnlockKey(@Nullable UnlockKey other) {
+    return new Identity(key, certificate, roots, other);
+  }
 
   public NodeSubject subject() {
     return NodeSubject.of(certificate);
@@ -22,13 +51,10 @@ public record Identity(PrivateKey key, X509Certificate certificate, X509Certific
 
   /// Reads an identity from its parts.
   ///
-  /// @throws IllegalArgumentException if a part is unreadable or `root` did not sign the
+  /// @throws IllegalArgumentException if a part is unreadable or the first root did not sign the
   ///     certificate
-  public static Identity parse(PrivateKey key, String certificate, String root) {
-    var identity =
-        new Identity(
-            key, Pem.certificates(certificate).getFirst(), Pem.certificates(root).getFirst());
-    TrustedSubject.requireSignedBy(identity.root, identity.certificate);
-    return identity;
+  public static Identity parse(PrivateKey key, String certificate, String roots) {
+    return new Identity(
+        key, Pem.certificates(certificate).getFirst(), Pem.certificates(roots), null);
   }
 }

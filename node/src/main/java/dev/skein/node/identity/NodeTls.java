@@ -174,7 +174,7 @@ public final class NodeTls {
       var present = identity;
       var subject =
           TrustedSubject.of(
-              certificate, present.root(), present.subject().clusterId(), clock.instant());
+              certificate, present.roots(), present.subject().clusterId(), clock.instant());
       if (subject.role() != NodeRole.NODE_ROLE_MANAGER) {
         throw TrustedSubject.notAManager(subject);
       }
@@ -187,7 +187,7 @@ public final class NodeTls {
     @Override
     void checkClient(X509Certificate certificate) throws CertificateException {
       var present = identity;
-      var _ = TrustedSubject.ofAnyDate(certificate, present.root(), present.subject().clusterId());
+      var _ = TrustedSubject.ofAnyDate(certificate, present.roots(), present.subject().clusterId());
     }
 
     @Override

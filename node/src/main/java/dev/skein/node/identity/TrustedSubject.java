@@ -8,6 +8,7 @@ import java.security.Provider;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.List;
 
 /// Checks that a certificate belongs to a member of this cluster.
 final class TrustedSubject {
@@ -18,20 +19,21 @@ final class TrustedSubject {
 
   /// The subject of `certificate`.
   ///
-  /// @throws CertificateException if `root` did not sign it, it is not valid at `now`, or it
+  /// @throws CertificateException if no root signed it, it is not valid at `now`, or it
   ///     belongs to another cluster
   static NodeSubject of(
-      X509Certificate certificate, X509Certificate root, String clusterId, Instant now)
+      X509Certificate certificate, List<X509Certificate> roots, String clusterId, Instant now)
       throws CertificateException {
-    return requireCluster(of(certificate, root, now), clusterId);
+    return requireCluster(of(certificate, roots, now), clusterId);
   }
 
   /// The subject of `certificate`, whatever its dates.
   ///
-  /// @throws CertificateException if `root` did not sign it or it belongs to another cluster
-  static NodeSubject ofAnyDate(X509Certificate certificate, X509Certificate root, String clusterId)
+  /// @throws CertificateException if no root signed it or it belongs to another cluster
+  static NodeSubject ofAnyDate(
+      X509Certificate certificate, List<X509Certificate> roots, String clusterId)
       throws CertificateException {
-    return requireCluster(of(certificate, root), clusterId);
+    return requireCluster(of(certificate, roots), clusterId);
   }
 
   private static NodeSubject requireCluster(NodeSubject subject, String clusterId)
@@ -44,12 +46,12 @@ final class TrustedSubject {
     return subject;
   }
 
-  /// The subject of `certificate`, for any cluster under `root`.
+  /// The subject of `certificate`, for any cluster under `roots`.
   ///
-  /// @throws CertificateException if `root` did not sign it or it is not valid at `now`
-  static NodeSubject of(X509Certificate certificate, X509Certificate root, Instant now)
+  /// @throws CertificateException if no root signed it or it is not valid at `now`
+  static NodeSubject of(X509Certificate certificate, List<X509Certificate> roots, Instant now)
       throws CertificateException {
-    var subject = of(certificate, root);
+    var subject = of(certificate, roots);
     var objection = Validity.objection(certificate, now);
     if (objection != null) {
       throw new CertificateException(objection);
@@ -57,10 +59,10 @@ final class TrustedSubject {
     return subject;
   }
 
-  private static NodeSubject of(X509Certificate certificate, X509Certificate root)
+  private static NodeSubject of(X509Certificate certificate, List<X509Certificate> roots)
       throws CertificateException {
     try {
-      requireSignedBy(root, certificate);
+      requireSignedBy(roots, certificate);
       return NodeSubject.of(certificate);
     } catch (IllegalArgumentException e) {
       throw new CertificateException(e.getMessage(), e);
@@ -72,14 +74,21 @@ final class TrustedSubject {
         "node " + subject.nodeId() + " is not a manager by its certificate");
   }
 
-  static void requireSignedBy(X509Certificate root, X509Certificate certificate) {
-    try {
-      certificate.verify(root.getPublicKey(), SIGNATURES);
-    } catch (GeneralSecurityException e) {
-      throw new IllegalArgumentException("certificate signed by an unknown authority", e);
+  static void requireSignedBy(List<X509Certificate> roots, X509Certificate certificate) {
+    if (roots.stream().noneMatch(root -> isSignedBy(root, certificate))) {
+      throw new IllegalArgumentException("certificate signed by an unknown authority");
     }
     if (certificate.getBasicConstraints() >= 0) {
       throw new IllegalArgumentException("an authority's certificate in the place of a node's");
+    }
+  }
+
+  static boolean isSignedBy(X509Certificate root, X509Certificate certificate) {
+    try {
+      certificate.verify(root.getPublicKey(), SIGNATURES);
+      return true;
+    } catch (GeneralSecurityException e) {
+      return false;
     }
   }
 }

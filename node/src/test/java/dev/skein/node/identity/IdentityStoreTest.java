@@ -3,11 +3,15 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.state.seal.SealException;
+import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
 import java.time.Instant;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -67,5 +71,38 @@ class IdentityStoreTest {
     assertThatThrownBy(store::load)
         .isInstanceOf(IOException.class)
         .hasMessageContaining("the node's identity in " + file + " is damaged");
+  }
+
+  @Test
+  void lockingAndUnlockingKeepTheWrappingKey() throws IOException {
+    var key = UnlockKey.generate(new SecureRandom());
+    var identity = authority.manager("m1").withUnlockKey(key);
+    var wrapping = store.wrappingKey();
+    store.save(identity);
+    assertThat(directory.resolve(IdentityStore.WRAPPING_KEY)).doesNotExist();
+
+    var restarted = new IdentityStore(file);
+    assertThatThrownBy(() -> restarted.unlock(UnlockKey.generate(new SecureRandom())))
+        .isInstanceOf(SealException.class);
+    assertThatThrownBy(restarted::load).hasMessageContaining("is locked");
+    restarted.unlock(key);
+    assertThat(restarted.load()).contains(identity);
+
+    restarted.save(identity.withUnlockKey(null));
+    assertThat(new IdentityStore(file).wrappingKey()).isEqualTo(wrapping);
+  }
+
+  @Test
+  void aDemotedManagerStaysLockedUntilItsStateIsGone() throws IOException {
+    var hasState = new AtomicBoolean(true);
+    var guarding = new IdentityStore(file, hasState::get);
+    guarding.save(authority.manager("n1").withUnlockKey(UnlockKey.generate(new SecureRandom())));
+    guarding.save(authority.worker("n1"));
+    assertThat(store.isLocked()).isTrue();
+
+    hasState.set(false);
+    guarding.save(authority.worker("n1"));
+    assertThat(store.isLocked()).isFalse();
+    assertThat(store.hasWrappingKey()).isFalse();
   }
 }

@@ -90,7 +90,7 @@ class NodeTlsTest {
     var tls = new NodeTls(authority.manager("m1"), this::now);
     var subject = tls.identity().certificate();
 
-    assertThatThrownBy(() -> TrustedSubject.of(subject, tls.identity().root(), "c2", NOW))
+    assertThatThrownBy(() -> TrustedSubject.of(subject, tls.identity().roots(), "c2", NOW))
         .hasMessageContaining("is a member of cluster c1, not of c2");
   }
 
@@ -100,7 +100,7 @@ class NodeTlsTest {
     now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
 
     assertThatThrownBy(() -> callAs(worker)).isInstanceOf(StatusRuntimeException.class);
-    assertThatThrownBy(() -> TrustedSubject.of(worker.certificate(), worker.root(), "c1", now))
+    assertThatThrownBy(() -> TrustedSubject.of(worker.certificate(), worker.roots(), "c1", now))
         .hasMessageContaining("the certificate of node w1 expired on");
   }
 

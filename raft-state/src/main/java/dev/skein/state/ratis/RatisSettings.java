@@ -17,6 +17,13 @@ import org.jspecify.annotations.Nullable;
 /// Translates our configuration into Ratis' settings. Values differ from Ratis' defaults only for a
 /// reason.
 final class RatisSettings {
+  static {
+    // A resumed session counts with the certificate that it began with, whose root may be gone:
+    // PeerServices would refuse every new connection.
+    System.setProperty(
+        "org.apache.ratis.thirdparty.io.netty.handler.ssl.openssl.sessionCacheClient", "false");
+  }
+
   private RatisSettings() {}
 
   static RaftProperties properties(RaftConfig config, StateDirectory directory) {

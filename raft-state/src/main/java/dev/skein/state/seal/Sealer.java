@@ -24,7 +24,9 @@ public final class Sealer {
     /// One wrapped data key in a key file.
     DATA_KEY(2),
     /// A snapshot stream.
-    SNAPSHOT(3);
+    SNAPSHOT(3),
+    /// A locked manager's own keys.
+    LOCKED_KEYS(4);
 
     final byte code;
 

@@ -10,7 +10,7 @@ import java.util.Set;
 import javax.crypto.SecretKey;
 import javax.crypto.spec.SecretKeySpec;
 
-/// The key that wraps the data keys: kept in a local file, or entered by an operator to unlock.
+/// The key that wraps the data keys: kept in a local file, which an [UnlockKey] may seal.
 ///
 /// @param id names the kind of key in error messages, for example `local`; not secret
 /// @param key AES-256
@@ -24,14 +24,19 @@ public record WrappingKey(String id, SecretKey key) {
     return new WrappingKey(id, new SecretKeySpec(bytes, "AES"));
   }
 
+  /// A new local wrapping key.
+  public static WrappingKey generate(SecureRandom random) {
+    byte[] key = new byte[Keyring.KEY_BYTES];
+    random.nextBytes(key);
+    return of("local", key);
+  }
+
   /// Reads the local wrapping key, or creates it, mode 0600, when the file does not exist.
   ///
   /// @throws IOException if the file is unreadable, has another length, or others may read it
   public static WrappingKey localFile(Path file, SecureRandom random) throws IOException {
     if (!Files.exists(file)) {
-      byte[] fresh = new byte[Keyring.KEY_BYTES];
-      random.nextBytes(fresh);
-      DurableFile.write(file, fresh);
+      DurableFile.write(file, generate(random).key().getEncoded());
     }
     Set<PosixFilePermission> forbidden = EnumSet.allOf(PosixFilePermission.class);
     forbidden.removeAll(

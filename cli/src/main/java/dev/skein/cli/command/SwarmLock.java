@@ -1,0 +1,102 @@
+package dev.skein.cli.command;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.ExitCode;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.Command.Leaf;
+import dev.skein.cli.format.Json;
+import java.io.Console;
+import java.io.IOException;
+
+/// `skein swarm unlock` and `unlock-key`
+final class SwarmLock {
+  static final Flag AUTOLOCK =
+      Flag.bool("autolock", (char) 0, "Require an unlock key to start a stopped manager");
+
+  private static final int LINE_MAX = 1024;
+
+  private SwarmLock() {}
+
+  static Leaf unlock() {
+    return Leaf.of("", "Unlock this manager after a restart. The key is read from standard input.")
+        .examples("skein swarm unlock", "pass show swarm | skein swarm unlock")
+        .does(SwarmLock::runUnlock);
+  }
+
+  private static int runUnlock(CommandContext context, Arguments arguments) throws IOException {
+    String state;
+    // A connection of its own: typing the key may take long.
+    try (EngineClient client = context.client()) {
+      state = Json.text(client.object("/info"), "Swarm.LocalNodeState");
+    }
+    if (!state.equals("locked")) {
+      throw new FailureException(
+          state.equals("inactive") ? "This node is not part of a swarm" : "swarm is not locked");
+    }
+    JsonObject request = new JsonObject();
+    request.addProperty("UnlockKey", readKey());
+    try (EngineClient client = context.client()) {
+      client.post("/swarm/unlock", request);
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  @SuppressWarnings("SystemConsoleNull") // Since Java 25 it is null again without a terminal.
+  private static String readKey() throws IOException {
+    Console console = System.console();
+    if (console != null) {
+      char[] typed = console.readPassword("Enter unlock key: ");
+      return typed == null ? "" : new String(typed);
+    }
+    StringBuilder line = new StringBuilder();
+    for (int c = System.in.read();
+        c >= 0 && c != '\n' && line.length() < LINE_MAX;
+        c = System.in.read()) {
+      line.append((char) c);
+    }
+    return line.toString();
+  }
+
+  static Leaf unlockKey() {
+    return Leaf.of("[OPTIONS]", "Show or change the key that unlocks managers.")
+        .flags(
+            Flag.bool(
+                "rotate",
+                (char) 0,
+                "Make a new key; managers that are down still need the old one"),
+            Flag.bool("quiet", 'q', "Print only the key"))
+        .examples("skein swarm unlock-key -q", "skein swarm unlock-key --rotate")
+        .calls(SwarmLock::runUnlockKey);
+  }
+
+  private static int runUnlockKey(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    if (arguments.is("rotate")) {
+      SwarmCommands.change(
+          client, query -> query.with("rotateManagerUnlockKey", "true"), spec -> {});
+      if (!arguments.is("quiet")) {
+        context.println("Successfully rotated manager unlock key.\n");
+      }
+    }
+    printKey(context, client, arguments.is("quiet"));
+    return ExitCode.SUCCESS;
+  }
+
+  static void printKey(CommandContext context, EngineClient client, boolean quiet)
+      throws IOException {
+    String key = Json.text(client.object("/swarm/unlockkey"), "UnlockKey");
+    if (key.isEmpty()) {
+      throw new FailureException("no unlock key is set: run 'skein swarm update --autolock'");
+    }
+    context.println(
+        quiet
+            ? key
+            : "To unlock a swarm manager after it restarts, run 'skein swarm unlock' and"
+                + " provide\n"
+                + "the following key:\n\n"
+                + "    "
+                + key
+                + "\n\n"
+                + "Store it in a password manager: without it, no manager can be restarted.");
+  }
+}

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes what the launcher needs, at package time: the ahead-of-time caches of the client and of the
-# daemon, and the file that names them. Usage: prepare.sh TARGET
+# daemon, and the file that names them. Usage: prepare.sh TARGET [JAVA]
 #
 # A cache's name has the hash of the jars, because a JVM may run stale classes from the cache of a jar
 # that has changed. A cache that can't be made is not fatal: what it is for then starts more slowly.
@@ -21,6 +21,8 @@ for signed in "$target"/lib/bc*.jar; do
   "$java" "$here/Unsign.java" "$signed" org.bouncycastle.jce.provider.BouncyCastleProvider
 done
 
+# The caches serve only the runtime that made them.
+java=${2:-$java}
 hash=$(cat "$target/skein-cli.jar" "$target"/lib/*.jar | cksum | tr ' ' -)
 
 # keep CACHE: takes over what a training run has left.

@@ -25,7 +25,7 @@ case $command in
     ;;
   whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;
   dev) cache='' jars=$all_jars flags=$tool_flags ;;
-  chaos) cache='' jars="$all_jars:$chaos/classes:$chaos/lib/*" flags=$tool_flags ;;
+  chaos) cache='' jars=$all_jars:$chaos flags=$tool_flags ;;
   *) cache=$client_cache jars=$client_jars flags="$client_flags -XX:-UsePerfData -Dskein.client=true" ;;
 esac
 

@@ -45,7 +45,7 @@ class LauncherTest {
     Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"25.0.3\"\n");
     script(jdk.resolve("bin/java"), "echo \"java $*\"");
     Path target = Files.createDirectories(checkout.resolve("cli/target"));
-    Files.createDirectories(checkout.resolve("chaos-tests/target/lib"));
+    Files.createDirectories(checkout.resolve("chaos-tests/target/classes"));
     Files.createDirectories(target.resolve("lib"));
     for (String jar : List.of("skein-cli.jar", "lib/gson-1.jar")) {
       Files.createFile(target.resolve(jar));

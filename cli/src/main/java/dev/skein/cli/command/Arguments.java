@@ -15,7 +15,8 @@ public final class Arguments {
   private final List<String> positional = new ArrayList<>();
   private int separator = -1;
 
-  void option(Flag flag, Object value) {
+  /// Records a parsed value of an option.
+  public void option(Flag flag, Object value) {
     List<Object> values = options.computeIfAbsent(flag.name(), name -> new ArrayList<>());
     if (!flag.repeatable()) {
       values.clear();

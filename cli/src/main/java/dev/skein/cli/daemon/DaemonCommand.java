@@ -7,7 +7,6 @@ import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.LocalCluster;
 import dev.skein.cli.command.Arguments;
-import dev.skein.cli.command.Command;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.CommandProvider;
@@ -53,13 +52,14 @@ public final class DaemonCommand implements CommandProvider {
   }
 
   @Override
-  public Command command() {
+  public Leaf command() {
     return Leaf.of(
             "[OPTIONS]",
             "Run the daemon of this node. It starts outside any swarm, or comes back as what it"
                 + " was. Stopping it leaves the node's tasks running; the next one takes them"
                 + " over.")
         .flags(
+            Flag.string(ConfigFile.FLAG, "file", "YAML file with values for these options"),
             Flag.string("socket", "path", "Unix socket to serve; default as for -H, --host"),
             Flag.string(
                 "data-root",
@@ -94,10 +94,14 @@ public final class DaemonCommand implements CommandProvider {
             "skein daemon --node-generic-resource gpu=uuid-1 --node-generic-resource gpu=uuid-2",
             "skein daemon --api-listen 10.0.0.5:2376 --api-tlscacert ca.pem --api-tlscert cert.pem"
                 + " --api-tlskey key.pem")
-        .does(DaemonCommand::run);
+        .does(this::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private int run(CommandContext context, Arguments arguments) throws IOException {
+    var config = arguments.text(ConfigFile.FLAG);
+    if (config != null) {
+      ConfigFile.read(Path.of(config), command().flags(), arguments);
+    }
     // One line per event. Set before the logger reads it at its first line.
     System.setProperty("java.util.logging.SimpleFormatter.format", LOG_LINE);
     RatisLogging.quiet();

@@ -12,7 +12,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.constructor.ConstructYamlNull;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.Tag;
 import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /// The daemon's configuration: a YAML map from the names of its flags to their values.
@@ -29,7 +31,12 @@ final class ConfigFile {
   /// @throws FailureException naming the file and the setting, if one is unknown or invalid
   static void read(Path file, List<Flag> flags, Arguments arguments) throws IOException {
     // The failsafe schema keeps every value as text, for the flag to parse.
-    var yaml = new Load(LoadSettings.builder().setSchema(new FailsafeSchema()).build());
+    var yaml =
+        new Load(
+            LoadSettings.builder()
+                .setSchema(new FailsafeSchema())
+                .setTagConstructors(Map.of(Tag.NULL, new ConstructYamlNull()))
+                .build());
     try (var in = Files.newInputStream(file)) {
       switch (yaml.loadFromInputStream(in)) {
         case null -> {}

@@ -58,6 +58,16 @@ public enum Need {
       return isolated(cluster);
     }
   },
+  /// A containerd and a registry of the node's own.
+  SANDBOX {
+    @Override
+    Optional<String> missing(Cluster cluster) {
+      return cluster instanceof Lab lab && lab.sandbox().isPresent()
+          ? isolated(cluster)
+          : Optional.of(
+              "needs root and: apt-get install containerd runc docker-registry busybox-static");
+    }
+  },
   /// A tool that intercepts a daemon's system calls.
   TRACER {
     @Override

@@ -24,6 +24,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// A cluster of real daemons on this machine for experiments. It is either created for a run and
 /// removed after it, or the user's local cluster (`skein dev`).
@@ -32,6 +34,7 @@ import org.jspecify.annotations.Nullable;
 @RealTime
 public final class Lab implements Cluster, AutoCloseable {
 
+  private static final Logger LOG = LoggerFactory.getLogger(Lab.class);
   private static final Path ROOTS = Path.of("/tmp");
   private static final String ROOT_PREFIX = "skein-lab";
   private static final String OWNER = "owner";
@@ -173,7 +176,13 @@ public final class Lab implements Cluster, AutoCloseable {
       for (var root : roots) {
         var owner = root.resolve(OWNER);
         if (Files.exists(owner) && ProcessStamp.read(owner).isEmpty()) {
-          remove(clusterIn(root, launcher));
+          try {
+            remove(clusterIn(root, launcher));
+          } catch (IOException e) {
+            // What an old lab leaves must not prevent new ones.
+            LOG.warn("the old lab {} can't be removed: {}", root, e.getMessage());
+            Files.deleteIfExists(owner);
+          }
         }
       }
     }
@@ -340,6 +349,11 @@ public final class Lab implements Cluster, AutoCloseable {
   }
 
   private static void remove(DevCluster cluster) throws IOException {
+    try {
+      Sandbox.revive(cluster.root().resolve(SANDBOX));
+    } catch (IOException e) {
+      LOG.warn("containers of {} may stay: {}", cluster.root(), e.getMessage());
+    }
     try {
       cluster.down();
     } finally {

@@ -220,7 +220,7 @@ final class Gate {
       Lab lab, Step step, Workload workload, TaskMonitor monitor, MeshProbe mesh, Random random)
       throws IOException {
     var row = step.row();
-    var fault = Catalogue.find(row.fault()).orElseThrow();
+    var fault = row.findFault().orElseThrow();
     var unsupported = fault.unsupported(lab);
     if (unsupported.isPresent()) {
       matrix.skip(row, unsupported.get());

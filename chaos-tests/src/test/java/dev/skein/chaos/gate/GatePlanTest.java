@@ -28,7 +28,7 @@ class GatePlanTest {
   @Test
   void everyStepCanBeCarriedOut() {
     for (var step : GatePlan.of(Row.ALL, false, 4).steps()) {
-      var fault = Catalogue.find(step.row().fault());
+      var fault = step.row().findFault();
       assertThat(fault).as(step.row().name()).isPresent();
       assertThat(Catalogue.options(fault.orElseThrow(), step.options())).isNotNull();
       assertThat(step.hold()).isBetween(step.row().holdMin(), step.row().holdMax());

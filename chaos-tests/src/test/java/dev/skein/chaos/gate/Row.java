@@ -1,8 +1,11 @@
 package dev.skein.chaos.gate;
 
+import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.Fault;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// One kind of fault of the gate.
 ///
@@ -154,6 +157,18 @@ record Row(
               1),
           row("a worker is hostile", "hostile", Target.WORKER, 6000, 8000, PLAIN, 2, 1)
               .costing(CALLS_OF_THE_REPLICA),
+          row("kill containerd", "containerd.kill", Target.WORKER, 500, 1500, PLAIN, 2, 1),
+          row("kill a shim", "shim.kill", Target.WORKER, 500, 1500, PLAIN, 2, 1),
+          row("the registry is gone", "registry.gone", Target.WORKER, 500, 1500, PLAIN, 2, 1),
+          row(
+              "the disk fills during a pull",
+              "pull.disk-full",
+              Target.WORKER,
+              500,
+              1500,
+              PLAIN,
+              2,
+              1),
           row("demote and promote", "demote", Target.FOLLOWER, 500, 1500, PLAIN, 4, 1),
           row("hand over leadership", "lead", Target.FOLLOWER, 500, 500, PLAIN, 12, 2),
           row("drain a worker", "drain", Target.WORKER, 5000, 7000, PLAIN, 3, 1),
@@ -183,6 +198,12 @@ record Row(
         count,
         shortCount,
         0);
+  }
+
+  /// The row's fault, from the catalogue or the gate's own.
+  Optional<Fault> findFault() {
+    return Catalogue.find(fault)
+        .or(() -> ContainerFaults.ALL.stream().filter(own -> own.name().equals(fault)).findFirst());
   }
 
   /// A copy that may cost some calls.

@@ -36,6 +36,7 @@ final class CommandLineFixture implements AutoCloseable {
     daemon = new CannedDaemon(directory.resolve("s"), this::answer);
     environment.put("SKEIN_HOST", "unix://" + directory.resolve("s"));
     environment.put("TZ", "UTC");
+    on("GET /distribution/", "{\"Descriptor\": {\"digest\": \"sha256:" + "0".repeat(64) + "\"}}");
   }
 
   /// Answers requests whose method and target start so; of several the longest beginning counts.

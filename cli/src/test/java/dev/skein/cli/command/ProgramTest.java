@@ -906,7 +906,16 @@ class ProgramTest {
   @Test
   void createOfAnImageIsGlobalOnRequest() {
     skein.on("POST /services/create", () -> Answer.json(201, "{\"ID\":\"s1\"}"));
-    skein.run("service", "create", "-d", "--mode", "global", "nginx", "-g", "daemon off;");
+    skein.run(
+        "service",
+        "create",
+        "--no-resolve-image",
+        "-d",
+        "--mode",
+        "global",
+        "nginx",
+        "-g",
+        "daemon off;");
     assertThat(skein.body("POST"))
         .isEqualTo(
             "{\"Name\":\"\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"nginx\","

@@ -64,20 +64,36 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
     return new Server(directory.resolve(node + "-registry"));
   }
 
-  /// Kills the servers of a sandbox and removes its directory, if it exists. Remove the containers
-  /// first.
-  public static void remove(Path directory) throws IOException {
-    if (!Files.exists(directory)) {
-      return;
+  /// Starts the servers of a sandbox that faults have killed, so that containers can be removed.
+  public static void revive(Path directory) throws IOException {
+    for (var server : servers(directory)) {
+      server.start();
     }
-    try (var parts = Files.newDirectoryStream(directory)) {
-      for (var part : parts) {
-        var server = new Server(part);
-        if (server.exists()) {
-          server.kill();
-        }
+  }
+
+  private static List<Server> servers(Path directory) throws IOException {
+    if (!Files.exists(directory)) {
+      return List.of();
+    }
+    try (var parts = Files.list(directory)) {
+      return parts.map(Server::new).filter(Server::exists).toList();
+    }
+  }
+
+  /// Kills the servers of a sandbox and removes its mounts and its directory, if it exists. Remove
+  /// the containers first.
+  public static void remove(Path directory) throws IOException {
+    for (var server : servers(directory)) {
+      server.kill();
+    }
+    for (var mount : Files.readAllLines(Path.of("/proc/self/mounts")).reversed()) {
+      var place = mount.split(" ", -1)[1];
+      if (place.startsWith(directory + "/")) {
+        Layers.run("umount", "--lazy", place);
       }
     }
-    FileTree.delete(directory);
+    if (Files.exists(directory)) {
+      FileTree.delete(directory);
+    }
   }
 }

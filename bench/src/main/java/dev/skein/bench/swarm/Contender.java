@@ -1,0 +1,120 @@
+package dev.skein.bench.swarm;
+
+import com.google.gson.JsonParser;
+import dev.skein.bench.RealTime;
+import dev.skein.bench.cluster.ProcessUse;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.Interrupts;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.node.DirectoryTree;
+import dev.skein.worker.sandbox.Sandbox;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/// A swarm of one manager and two workers, each with its own network namespace and containerd.
+/// Skein's and Docker's differ only in the launcher: all else goes through Docker's API.
+@RealTime
+final class Contender implements AutoCloseable {
+  /// Docker's default; Skein's own is shorter.
+  private static final String SPEC = "{\"Dispatcher\": {\"HeartbeatPeriod\": 5000000000}}";
+
+  private final DevCluster cluster;
+  private final Sandbox sandbox;
+
+  /// @param launcher the `skein` script, or `bench/dockerd`
+  Contender(Path launcher) throws IOException {
+    var root = Files.createTempDirectory(Path.of("/var/tmp"), "swarm");
+    cluster = new DevCluster(root, launcher.toString(), System::nanoTime, Interrupts.NONE);
+    sandbox = Sandbox.create(root.resolve("sandbox"));
+  }
+
+  /// Starts the nodes, and pulls the image on each.
+  ///
+  /// @param ownContainerd whether the daemon starts a containerd by itself
+  void start(boolean ownContainerd) throws IOException {
+    cluster.up(
+        1,
+        2,
+        true,
+        JsonParser.parseString(SPEC).getAsJsonObject(),
+        node -> prepare(node, ownContainerd));
+    for (var node : nodes()) {
+      pull(node, sandbox.image());
+    }
+  }
+
+  private Map<String, String> prepare(DevNode node, boolean ownContainerd) throws IOException {
+    // The machine's own disk takes the place of the node's small, slow one.
+    Isolation.unmount(node);
+    SystemCommand.run("mount", "--bind", node.data().toString(), node.data().toString());
+    var variables = sandbox.add(node.name(), node.inside());
+    if (ownContainerd) {
+      sandbox.containerd(node.name()).server().kill();
+    }
+    return variables;
+  }
+
+  /// The manager first. [DevNode#inside] runs a program in a node's network.
+  List<DevNode> nodes() throws IOException {
+    return cluster.nodes();
+  }
+
+  Sandbox sandbox() {
+    return sandbox;
+  }
+
+  /// Pulls an image as `docker pull` does.
+  static void pull(DevNode node, String image) throws IOException {
+    try (var client = node.client()) {
+      var answer =
+          client.stream("POST", Query.of("/images/create").with("fromImage", image).toString());
+      var said = new String(answer.body().readAllBytes(), StandardCharsets.UTF_8);
+      if (!said.contains("Downloaded newer image")) {
+        throw new IOException(node.name() + " did not pull " + image + ": " + said);
+      }
+    }
+  }
+
+  /// The resident memory of a node's daemon and its containerd, without shims.
+  long residentBytes(DevNode node) throws IOException {
+    var launched = node.process().orElseThrow();
+    var processes = new ArrayList<>(launched.descendants().toList());
+    processes.add(launched);
+    sandbox.containerd(node.name()).server().process().ifPresent(processes::add);
+    var bytes = 0L;
+    for (var process : processes) {
+      if (process.info().command().orElse("").matches(".*/(java|dockerd|containerd)")) {
+        bytes += ProcessUse.residentBytes(process.pid());
+      }
+    }
+    return bytes;
+  }
+
+  /// Cuts a node's link and kills it, so that nobody hears of its end.
+  static void powerOff(DevNode node) throws IOException {
+    var command = new ArrayList<>(node.inside());
+    command.addAll(List.of("ip", "link", "set", "eth0", "down"));
+    SystemCommand.run(command);
+    node.signalAll("KILL");
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    if (Files.exists(cluster.root())) {
+      try {
+        cluster.down();
+      } finally {
+        Sandbox.remove(sandbox.directory());
+      }
+      DirectoryTree.delete(cluster.root());
+    }
+  }
+}

@@ -1,0 +1,125 @@
+package dev.skein.bench.swarm;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.skein.bench.RealTime;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.format.Json;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+
+/// A service of idle containers. Each method returns when the swarm has done what it was asked,
+/// with the milliseconds that this took.
+@RealTime
+final class Replicas implements AutoCloseable {
+  private static final Duration LIMIT = Duration.ofMinutes(3);
+  private static final Duration POLL_MIN = Duration.ofMillis(5);
+
+  private final EngineClient client;
+  private final JsonObject spec;
+
+  /// Also an argument of its processes, by which they are found.
+  private final String name = "bench-" + System.nanoTime();
+
+  /// Describes a service with its image pinned, as the command lines do it.
+  Replicas(Contender swarm, Duration restartDelay) throws IOException {
+    client = swarm.nodes().getFirst().client();
+    var image = swarm.sandbox().image();
+    var digest = Json.text(client.object("/distribution/" + image + "/json"), "Descriptor.digest");
+    spec =
+        JsonParser.parseString(
+                """
+                {"Name": "%1$s",
+                 "TaskTemplate": {
+                   "ContainerSpec": {
+                     "Image": "%2$s@%3$s",
+                     "Command": ["tail", "-F", "-s", "9999", "%1$s"], "StopSignal": "SIGKILL"},
+                   "RestartPolicy": {"Condition": "any", "Delay": %4$d}}}
+                """
+                    .formatted(name, image, digest, restartDelay.toNanos()))
+            .getAsJsonObject();
+  }
+
+  double create(int replicas) throws IOException {
+    return send("/services/create", replicas);
+  }
+
+  double scale(int replicas) throws IOException {
+    var version = Json.number(client.object("/services/" + name), "Version.Index", 0);
+    return send("/services/" + name + "/update?version=" + version, replicas);
+  }
+
+  private double send(String target, int replicas) throws IOException {
+    Json.make(spec, "Mode.Replicated").addProperty("Replicas", replicas);
+    var begin = System.nanoTime();
+    client.post(target, spec);
+    return await(begin, () -> running().size() == replicas);
+  }
+
+  double killContainer() throws IOException {
+    var before = running();
+    processes().getFirst().destroyForcibly();
+    return awaitReplacement(before);
+  }
+
+  double killNode(DevNode node) throws IOException {
+    var before = running();
+    Contender.powerOff(node);
+    return awaitReplacement(before);
+  }
+
+  /// Waits until as many tasks run as before, new ones among them, and each has its process.
+  private double awaitReplacement(List<String> before) throws IOException {
+    return await(
+        System.nanoTime(),
+        () -> {
+          var now = running();
+          return now.size() == before.size()
+              && !before.containsAll(now)
+              && processes().size() == now.size();
+        });
+  }
+
+  private List<String> running() throws IOException {
+    var query =
+        Query.of("/tasks")
+            .filters(Map.of("service", List.of(name), "desired-state", List.of("running")));
+    return client.list(query.toString()).asList().stream()
+        .filter(task -> Json.text(task, "Status.State").equals("running"))
+        .map(task -> Json.text(task, "ID"))
+        .toList();
+  }
+
+  private List<ProcessHandle> processes() {
+    return ProcessHandle.allProcesses()
+        .filter(process -> process.info().commandLine().orElse("").endsWith(name))
+        .toList();
+  }
+
+  /// Asks ever more rarely, so that asking costs little and the error stays near 3 %.
+  private double await(long begin, DevCluster.Check check) throws IOException {
+    while (!check.done()) {
+      var waited = System.nanoTime() - begin;
+      if (waited > LIMIT.toNanos()) {
+        throw new IOException(name + " does not get there: " + client.list("/tasks"));
+      }
+      LockSupport.parkNanos(Math.max(POLL_MIN.toNanos(), waited / 30));
+    }
+    return (System.nanoTime() - begin) / 1e6;
+  }
+
+  /// Removes the service, and waits until its processes are gone.
+  @Override
+  public void close() throws IOException {
+    try (client) {
+      client.delete("/services/" + name);
+      await(System.nanoTime(), () -> processes().isEmpty());
+    }
+  }
+}

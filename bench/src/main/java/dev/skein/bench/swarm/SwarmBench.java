@@ -1,0 +1,164 @@
+package dev.skein.bench.swarm;
+
+import dev.skein.bench.Figures;
+import dev.skein.bench.RealTime;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.worker.sandbox.Layers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.concurrent.locks.LockSupport;
+
+/// Measures Skein and then a real Docker Swarm with the same calls, settings and images.
+///
+/// Arguments: rounds (2), replicas to scale from (10), megabytes of the pulled image (200). For
+/// another row, write a method like [#scale] and call it in [#measure].
+@RealTime
+public final class SwarmBench {
+  private static final Duration DOCKERS_RESTART_DELAY = Duration.ofSeconds(5);
+  private static final Duration SHORT_RESTART_DELAY = Duration.ofMillis(1);
+
+  /// Lets a swarm tidy up after one measurement before the next begins.
+  private static final Duration REST = Duration.ofMillis(500);
+  private static final int LAYERS = 4;
+
+  private final Contender swarm;
+  private final Map<String, List<Double>> rows = new LinkedHashMap<>();
+
+  private SwarmBench(Contender swarm) {
+    this.swarm = swarm;
+  }
+
+  private record Sizes(int rounds, int replicas, int megabytes) {}
+
+  /// Runs all rows on both, and prints them side by side.
+  public static void main(String[] args) throws IOException {
+    var sizes = new Sizes(number(args, 0, 2), number(args, 1, 10), number(args, 2, 200));
+    var launcher =
+        Path.of(Objects.requireNonNull(System.getenv("SKEIN_LAUNCHER"), "use bench/run"));
+    var dockerd = launcher.resolveSibling("bench/dockerd");
+    Figures.machine();
+    Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
+    var skein = run(launcher, false, sizes);
+    try {
+      var docker = run(dockerd, true, sizes);
+      Figures.print(
+          "median (least-most)", "%-22s %-22s Docker/Skein".formatted("Skein", "Docker Swarm"));
+      skein.forEach((row, own) -> print(row, own, Objects.requireNonNull(docker.get(row))));
+    } finally {
+      SystemCommand.run(dockerd.toString(), "tidy");
+    }
+  }
+
+  private static int number(String[] args, int index, int otherwise) {
+    return args.length > index ? Integer.parseInt(args[index]) : otherwise;
+  }
+
+  private static void print(String row, List<Double> skein, List<Double> docker) {
+    Figures.print(
+        row,
+        "%-22s %-22s %.2f"
+            .formatted(
+                spread(skein), spread(docker), Figures.median(docker) / Figures.median(skein)));
+  }
+
+  private static String spread(List<Double> values) {
+    return "%.0f (%.0f-%.0f)"
+        .formatted(Figures.median(values), Figures.percentile(values, 0), Figures.max(values));
+  }
+
+  private static Map<String, List<Double>> run(Path launcher, boolean ownContainerd, Sizes sizes)
+      throws IOException {
+    try (var swarm = new Contender(launcher)) {
+      closeOnInterrupt(swarm);
+      swarm.start(ownContainerd);
+      var bench = new SwarmBench(swarm);
+      bench.measure(sizes);
+      return bench.rows;
+    }
+  }
+
+  private static void closeOnInterrupt(Contender swarm) {
+    Runnable close =
+        () -> {
+          try {
+            swarm.close();
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        };
+    Runtime.getRuntime().addShutdownHook(new Thread(close));
+  }
+
+  private void measure(Sizes sizes) throws IOException {
+    for (var i = 0; i < sizes.rounds; i++) {
+      scale(sizes.replicas);
+    }
+    for (var i = 0; i < sizes.rounds; i++) {
+      pull(sizes.megabytes, i);
+    }
+    for (var i = 0; i <= 2 * sizes.rounds; i++) {
+      try (var one = new Replicas(swarm, SHORT_RESTART_DELAY)) {
+        rest();
+        note("create to running, ms", one.create(1));
+        note("container's death, restart delay 1 ms, ms", one.killContainer());
+      }
+    }
+    // Last, as the node stays dead.
+    try (var six = new Replicas(swarm, DOCKERS_RESTART_DELAY)) {
+      six.create(6);
+      note("container's death, restart delay 5 s, ms", six.killContainer());
+      note("node's death, heartbeat and delay 5 s, ms", six.killNode(swarm.nodes().getLast()));
+    }
+  }
+
+  private void scale(int from) throws IOException {
+    try (var service = new Replicas(swarm, DOCKERS_RESTART_DELAY)) {
+      service.create(from);
+      rest();
+      note("scale %d to %d, ms".formatted(from, 3 * from), service.scale(3 * from));
+      rest();
+      note("scale %d to %d, ms".formatted(3 * from, 6 * from), service.scale(6 * from));
+      for (var node : swarm.nodes()) {
+        note(
+            "a %s's daemons with %d containers, MB"
+                .formatted(node.isManager() ? "manager" : "worker", 2 * from),
+            swarm.residentBytes(node) / 1e6);
+      }
+    }
+  }
+
+  private void pull(int megabytes, int round) throws IOException {
+    var random = new SplittableRandom(round);
+    var layers = new ArrayList<Path>();
+    for (var i = 0; i < LAYERS; i++) {
+      layers.add(
+          Layers.random(
+              swarm.sandbox().directory().resolve("layer" + i),
+              megabytes * (1_000_000 / LAYERS),
+              random));
+    }
+    var image = swarm.sandbox().registry().push("large", "v" + round, Map.of(), layers);
+    // Or the pull would wait while these layers are written.
+    SystemCommand.run("sync");
+    var begin = System.nanoTime();
+    Contender.pull(swarm.nodes().getLast(), image);
+    note("pull of %d MB, ms".formatted(megabytes), (System.nanoTime() - begin) / 1e6);
+    SystemCommand.run("sync");
+  }
+
+  private static void rest() {
+    LockSupport.parkNanos(REST.toNanos());
+  }
+
+  private void note(String row, double figure) {
+    rows.computeIfAbsent(row, _ -> new ArrayList<>()).add(figure);
+  }
+}

@@ -1,0 +1,137 @@
+package dev.skein.chaos.gate;
+
+import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.Injection;
+import dev.skein.chaos.fault.Need;
+import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.lab.Lab;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.worker.sandbox.Layers;
+import dev.skein.worker.sandbox.Sandbox;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+
+/// Faults of a node's containerd and registry. Each brings its own services, checks what becomes of
+/// them, and removes them. They need no dead-man process: all that they hurt goes with the lab.
+final class ContainerFaults {
+  static final List<Fault> ALL =
+      List.of(
+          fault(
+              "containerd.kill",
+              "containerd is killed",
+              "Containers run on, and one that ends meanwhile is replaced later.",
+              ContainerFaults::killContainerd),
+          fault(
+              "shim.kill",
+              "A container's shim is killed",
+              "The container ends and is replaced.",
+              ContainerFaults::killShim),
+          fault(
+              "registry.gone",
+              "The registry is gone",
+              "An image on the node still starts; another one says why not, and starts later.",
+              ContainerFaults::loseRegistry),
+          fault(
+              "pull.disk-full",
+              "The disk fills during a pull",
+              "The task says so, and runs once there is room.",
+              ContainerFaults::fillDisk));
+
+  private static final int LAYER_BYTES = 4 << 20;
+
+  private ContainerFaults() {}
+
+  private static Fault fault(String name, String summary, String expected, Fault.Action action) {
+    return new Fault(name, summary, expected, List.of(Need.SANDBOX), true, List.of(), action);
+  }
+
+  private static Sandbox sandbox(Site site) {
+    return ((Lab) site.cluster()).sandbox().orElseThrow();
+  }
+
+  private static Injection killContainerd(Site site) throws IOException {
+    var containerd = sandbox(site).containerd(site.member().name()).server();
+    var survivor = Witness.create(site, sandbox(site).image());
+    var victim = Witness.create(site, sandbox(site).image());
+    var surviving = survivor.awaitProcess();
+    var dying = victim.awaitProcess();
+    containerd.kill();
+    dying.destroyForcibly();
+    return () -> {
+      containerd.start();
+      victim.awaitError("137");
+      victim.awaitProcess();
+      if (!survivor.awaitProcess().equals(surviving)) {
+        throw new IOException("a container did not survive containerd");
+      }
+      survivor.remove();
+      victim.remove();
+    };
+  }
+
+  private static Injection killShim(Site site) throws IOException {
+    var witness = Witness.create(site, sandbox(site).image());
+    var parent = witness.awaitProcess().parent();
+    parent
+        .filter(sandbox(site).containerd(site.member().name()).shims()::contains)
+        .orElseThrow()
+        .destroyForcibly();
+    return () -> {
+      witness.awaitError("shim|137");
+      witness.awaitProcess();
+      witness.remove();
+    };
+  }
+
+  private static Injection loseRegistry(Site site) throws IOException {
+    var registry = sandbox(site).registryOf(site.member().name());
+    var present = Witness.create(site, sandbox(site).image());
+    var first = present.awaitProcess();
+    registry.kill();
+    first.destroyForcibly();
+    var absent = Witness.create(site, newImage(site));
+    present.awaitError("137");
+    present.awaitProcess();
+    absent.awaitError("can't be reached");
+    return () -> {
+      registry.start();
+      absent.awaitProcess();
+      present.remove();
+      absent.remove();
+    };
+  }
+
+  /// Puts containerd's downloads on a file system that holds half a layer.
+  private static Injection fillDisk(Site site) throws IOException {
+    var downloads =
+        sandbox(site)
+            .containerd(site.member().name())
+            .server()
+            .directory()
+            .resolve("root/io.containerd.content.v1.content/ingest");
+    SystemCommand.run(
+        "mount",
+        "-t",
+        "tmpfs",
+        "-o",
+        "size=" + LAYER_BYTES / 2,
+        "full",
+        Files.createDirectories(downloads).toString());
+    var witness = Witness.create(site, newImage(site));
+    witness.awaitError("no space left");
+    return () -> {
+      SystemCommand.run("umount", "--lazy", downloads.toString());
+      witness.awaitProcess();
+      witness.remove();
+    };
+  }
+
+  private static String newImage(Site site) throws IOException {
+    var sandbox = sandbox(site);
+    var name = "image-" + site.random().nextLong(Long.MAX_VALUE);
+    var layer = Layers.random(sandbox.directory().resolve(name), LAYER_BYTES, site.random());
+    return sandbox.registry().push(name, "1", Map.of(), List.of(sandbox.layer(), layer));
+  }
+}

@@ -29,4 +29,9 @@ public interface IngressMesh extends AutoCloseable {
   /// Closes every port and resets the connections that this process carries. Idempotent.
   @Override
   void close();
+
+  /// Closes the mesh for good: also removes what would serve clients until the daemon is back.
+  default void leave() {
+    close();
+  }
 }

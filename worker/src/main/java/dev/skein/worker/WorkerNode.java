@@ -2,10 +2,8 @@ package dev.skein.worker;
 
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
-import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
-import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
@@ -70,6 +68,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Thread watcher;
   private final Thread meter;
   private volatile boolean closed;
+  private volatile boolean leaving;
 
   /// Opens the runtimes; [#start] starts the worker.
   ///
@@ -79,12 +78,6 @@ public final class WorkerNode implements AutoCloseable {
       throws IOException {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
-    mesh =
-        new ProxyMesh(
-            MeshConfig.defaults(config.address())
-                .withEveryAddress(config.everyAddress())
-                .withDescriptorsMax(config.meshDescriptorsMax()),
-            config.nanoTime());
     driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
     networks =
         new NodeNetworks(
@@ -94,6 +87,7 @@ public final class WorkerNode implements AutoCloseable {
             new HostTaskNetwork(
                 config.address(), config.everyAddress(), config.random(), driver::isPublished),
             config.nanoTime());
+    mesh = NodeMesh.open(config, networks, blocking);
     describer =
         new NodeDescriber(
             config.version(),
@@ -308,6 +302,7 @@ public final class WorkerNode implements AutoCloseable {
   /// Stops every task because the node leaves the cluster. Bound the wait: the managers may be
   /// unreachable.
   public CompletableFuture<Void> stopAllTasks() {
+    leaving = true;
     return agent.thenCompose(Agent::stopAllTasks);
   }
 
@@ -327,7 +322,11 @@ public final class WorkerNode implements AutoCloseable {
     if (present != null) {
       present.close();
     }
-    mesh.close();
+    if (leaving) {
+      mesh.leave();
+    } else {
+      mesh.close();
+    }
     networks.close();
     runtimes.close();
     blocking.shutdown();

@@ -19,7 +19,7 @@ public final class Catalogue {
               ClockFaults.all(),
               MemberFaults.all(),
               ClientFaults.all(),
-              List.of(HostileFault.fault(), UpgradeFault.fault()))
+              List.of(MeshFault.fault(), HostileFault.fault(), UpgradeFault.fault()))
           .flatMap(List::stream)
           .toList();
 

@@ -330,7 +330,11 @@ public final class Lab implements Cluster, AutoCloseable {
 
   @Override
   public List<String> command(Member except, String... words) {
-    var other = managers().stream().filter(node -> !node.equals(except)).findFirst().orElseThrow();
+    var other =
+        managers().stream()
+            .filter(node -> !node.equals(except))
+            .findFirst()
+            .orElse(managers().getFirst());
     var command = new ArrayList<>(List.of(launcher, "--host", "unix://" + other.socket()));
     command.addAll(List.of(words));
     return command;

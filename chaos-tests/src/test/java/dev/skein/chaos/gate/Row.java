@@ -155,6 +155,7 @@ record Row(
               List.of(Map.of("port", Integer.toString(Services.CROWDED_PORT))),
               2,
               1),
+          row("the mesh's table is flushed", "mesh.flush", Target.FOLLOWER, 500, 1000, PLAIN, 2, 1),
           row("a worker is hostile", "hostile", Target.WORKER, 6000, 8000, PLAIN, 2, 1)
               .costing(CALLS_OF_THE_REPLICA),
           row("kill containerd", "containerd.kill", Target.WORKER, 500, 1500, PLAIN, 2, 1),

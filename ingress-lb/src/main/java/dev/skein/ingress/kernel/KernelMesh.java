@@ -315,4 +315,10 @@ public final class KernelMesh implements IngressMesh {
     nft.close();
     proxy.close();
   }
+
+  @Override
+  public synchronized void leave() {
+    apply(EndpointTable.EMPTY);
+    close();
+  }
 }

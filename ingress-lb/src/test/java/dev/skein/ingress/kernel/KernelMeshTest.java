@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
-import dev.skein.ingress.EndpointTable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -132,9 +131,9 @@ class KernelMeshTest {
   }
 
   @Test
-  void anEmptyTableRemovesAllThatAnEarlierDaemonLeft() throws IOException {
+  void leavingRemovesAllThatAnEarlierDaemonLeft() throws IOException {
     site.first.mesh.close();
-    site.first.start().apply(EndpointTable.EMPTY);
+    site.first.start().leave();
     assertThat(site.first.run("nft", "list ruleset"))
         .contains("table ip other")
         .doesNotContain("mesh");

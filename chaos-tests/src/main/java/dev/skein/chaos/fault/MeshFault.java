@@ -1,0 +1,80 @@
+package dev.skein.chaos.fault;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.overlay.kernel.Namespace;
+import java.io.IOException;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.List;
+
+/// Another program empties the routing mesh's nftables table, as a firewall does when it reloads.
+final class MeshFault {
+  private static final Duration SOON = Duration.ofMinutes(2);
+
+  private MeshFault() {}
+
+  static Fault fault() {
+    return new Fault(
+        "mesh.flush",
+        "The mesh's rules in the kernel are flushed",
+        "The node's proxy takes its new clients, and the daemon restores the rules within seconds."
+            + " Connections between this node's kernel and others stall or break meanwhile. The"
+            + " fault publishes a service of its own, which must answer before and after the"
+            + " repair.",
+        List.of(Need.LAB, Need.FILTER),
+        false,
+        List.of(new Fault.Option("port", "8098", "[1-9][0-9]{0,4}", "a free port to publish")),
+        MeshFault::flush);
+  }
+
+  private static Injection flush(Site site) throws IOException {
+    var cluster = site.cluster();
+    var name = cluster.prefix() + "mesh-flush";
+    var deadman = site.arm(List.of(cluster.command(site.member(), "service", "rm", name)));
+    cluster.create(
+        ProcessService.of(name, 1, List.of("skein", "whoami"))
+            .with("TaskTemplate", "{Networks: [{Target: bridge}]}")
+            .stopGrace(Duration.ofSeconds(1))
+            .publish(site.number("port"))
+            .spec());
+    cluster.await("the kernel serves the port", SOON, () -> seesClient(site));
+    SystemCommand.run(site.node().inside("nft", "flush table ip skein_mesh"));
+    call(site);
+    return () -> {
+      try {
+        cluster.await("the kernel serves the port again", SOON, () -> seesClient(site));
+      } finally {
+        deadman.fire();
+      }
+      cluster.await(name + " is gone", SOON, () -> cluster.status(name).isEmpty());
+    };
+  }
+
+  private static boolean seesClient(Site site) {
+    try {
+      return call(site);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /// Calls the service through the node; returns whether the task saw the caller's address.
+  private static boolean call(Site site) throws IOException {
+    var outside = new Namespace(site.cluster().network().orElseThrow());
+    try (var socket =
+        outside.call(() -> new Socket(site.member().address(), site.number("port")))) {
+      socket.setSoTimeout((int) SOON.toMillis());
+      socket
+          .getOutputStream()
+          .write("GET / HTTP/1.1\r\nHost: mesh\r\nConnection: close\r\n\r\n".getBytes(US_ASCII));
+      var answer = new String(socket.getInputStream().readAllBytes(), US_ASCII);
+      if (!answer.contains("Remote: ")) {
+        throw new IOException("the mesh gave no answer");
+      }
+      return answer.contains("Remote: " + socket.getLocalAddress().getHostAddress() + ":");
+    }
+  }
+}

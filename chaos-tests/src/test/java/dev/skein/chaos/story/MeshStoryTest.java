@@ -1,0 +1,109 @@
+package dev.skein.chaos.story;
+
+import static dev.skein.chaos.cluster.Cli.words;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.gson.JsonParser;
+import dev.skein.chaos.cluster.Await;
+import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.lab.Lab;
+import dev.skein.chaos.lab.LabNode;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.overlay.kernel.Namespace;
+import java.io.IOException;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/// A published service on two nodes with networks of their own. Needs root.
+class MeshStoryTest {
+  private static final Duration SOON = Duration.ofMinutes(2);
+  private static final int PORT = 8080;
+
+  @Test
+  void tasksSeeTheirClientsThroughUpdatesUntilTheNodeLeaves() throws Exception {
+    var swarm =
+        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 10000000000}}").getAsJsonObject();
+    try (var lab = Lab.create(Launcher.script(), Lab.Plan.of(1, 1).withSwarm(swarm))) {
+      var cli = new Cli("unix://" + lab.node("m1").socket());
+      cli.ok(
+          words(
+              "service create --name web --process --network bridge -p 8080:80"
+                  + " --constraint node.role==worker --update-order start-first --update-monitor 1s"
+                  + " --health-http /health --health-timeout 60s -- skein whoami"));
+      awaitClientSeen(lab);
+      anUpdateLosesNoRequest(lab, cli);
+      anOptionMovesThePortToTheProxyAndKeepsTheTask(lab, cli);
+
+      var worker = lab.node("w1");
+      assertThat(network(worker)).contains("skein_mesh", "skmesh", "fwmark");
+      new Cli("unix://" + worker.socket()).ok("swarm", "leave");
+      Await.until(
+          "the mesh has left the kernel",
+          SOON,
+          () -> assertThat(network(worker)).doesNotContain("skein_mesh", "skmesh", "fwmark"));
+    }
+  }
+
+  private static void anUpdateLosesNoRequest(Lab lab, Cli cli) throws Exception {
+    var before = cli.ok(words("service ps -q web"));
+    var update = CompletableFuture.runAsync(() -> cli.ok(words("service update --force web")));
+    while (!update.isDone()) {
+      for (var node : lab.nodes()) {
+        assertThat(get(lab, node)).startsWith("HTTP/1.1 200");
+      }
+    }
+    update.get();
+    assertThat(cli.ok(words("service ps -q web"))).isNotEqualTo(before);
+    awaitClientSeen(lab);
+  }
+
+  private static void anOptionMovesThePortToTheProxyAndKeepsTheTask(Lab lab, Cli cli)
+      throws Exception {
+    var tasks = cli.ok(words("service ps -q web"));
+    var publish = "service update web --publish-add published=8080,target=80";
+    assertThat(cli.fails(words(publish + ",app=ftp")))
+        .contains("invalid app value 'ftp': want http");
+    assertThat(cli.fails(words(publish + ",app=http,protocol=udp"))).contains("need protocol=tcp");
+    cli.ok(words(publish + ",app=http,max-rate=5000"));
+    assertThat(cli.ok(words("service inspect --pretty web")))
+        .contains("ingress, app=http, max-rate=5000");
+    var manager = lab.node("m1");
+    Await.until(
+        "the proxy serves",
+        SOON,
+        () -> assertThat(get(lab, manager)).contains("Remote: " + manager.address() + ":"));
+    cli.ok(words(publish));
+    awaitClientSeen(lab);
+    assertThat(cli.ok(words("service ps -q web"))).isEqualTo(tasks);
+  }
+
+  private static void awaitClientSeen(Lab lab) throws Exception {
+    for (var node : lab.nodes()) {
+      Await.until(
+          "the task sees the client of " + node,
+          SOON,
+          () -> assertThat(get(lab, node)).contains("Remote: CLIENT:"));
+    }
+  }
+
+  /// The answer to a request from outside, with `CLIENT` for the client's own address.
+  private static String get(Lab lab, LabNode node) throws IOException {
+    try (var socket =
+        new Namespace(lab.network().orElseThrow()).call(() -> new Socket(node.address(), PORT))) {
+      socket.setSoTimeout((int) SOON.toMillis());
+      socket
+          .getOutputStream()
+          .write("GET / HTTP/1.1\r\nHost: web\r\nConnection: close\r\n\r\n".getBytes(US_ASCII));
+      return new String(socket.getInputStream().readAllBytes(), US_ASCII)
+          .replace(socket.getLocalAddress().getHostAddress() + ":", "CLIENT:");
+    }
+  }
+
+  private static String network(LabNode node) throws IOException {
+    return SystemCommand.run(node.inside("sh", "-c", "nft list tables; ip link; ip rule"));
+  }
+}

@@ -1,0 +1,58 @@
+package dev.skein.worker;
+
+import dev.skein.ingress.IngressMesh;
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.kernel.KernelMesh;
+import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.model.NumericAddress;
+import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.table.NetworkTable;
+import java.net.InetAddress;
+import java.util.HashMap;
+import java.util.concurrent.Executor;
+
+/// Chooses a node's routing mesh, and tells the kernel's mesh the other nodes.
+final class NodeMesh {
+  private final KernelMesh mesh;
+  private volatile NetworkTable latest = NetworkTable.EMPTY;
+
+  private NodeMesh(KernelMesh mesh) {
+    this.mesh = mesh;
+  }
+
+  static IngressMesh open(WorkerConfig worker, NodeNetworks networks, Executor blocking) {
+    var config =
+        MeshConfig.defaults(worker.address())
+            .withEveryAddress(worker.everyAddress())
+            .withDescriptorsMax(worker.meshDescriptorsMax());
+    var proxy = new ProxyMesh(config, worker.nanoTime());
+    if (!KernelMesh.suits(config)) {
+      return proxy;
+    }
+    var node = new NodeMesh(new KernelMesh(proxy, config, Namespace.HOST, worker.nanoTime()));
+    networks.onTable(
+        table -> {
+          // A node is among the peers only if it may and can change its kernel's network.
+          if (table.peers().containsKey(worker.nodeId())
+              && !table.peers().equals(node.latest.peers())) {
+            node.latest = table;
+            blocking.execute(node::tellMembers);
+          }
+        });
+    return node.mesh;
+  }
+
+  private synchronized void tellMembers() {
+    var table = latest;
+    var members = new HashMap<InetAddress, InetAddress>();
+    for (var peer : table.peers().values()) {
+      var address = NumericAddress.parse(peer.getAdvertiseAddr());
+      var dataAddress = NumericAddress.parse(peer.getAddr());
+      if (address.isPresent() && dataAddress.isPresent()) {
+        members.put(address.get(), dataAddress.get());
+      }
+    }
+    mesh.members(members, table.port());
+  }
+}

@@ -79,6 +79,8 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
     host.sysctl(
         "net.ipv4.conf." + LINK + ".rp_filter",
         Sysctl.read(host, "ipv4/conf/all/rp_filter") == 0 ? "0" : "2");
+    // A node without tasks forwards too.
+    host.sysctl("net.ipv4.ip_forward", "1");
     Firewall.open(host, LINK);
   }
 

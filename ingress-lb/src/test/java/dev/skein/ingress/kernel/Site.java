@@ -87,7 +87,9 @@ final class Site implements AutoCloseable {
               "link set eth0 up",
               "address add 10.9.0.%d/24 dev eth0".formatted(number),
               "address add 10.9.0.1%d/24 dev eth0".formatted(number)));
-      host.sysctl(Map.of("net.ipv4.ip_forward", "1", "net.ipv4.conf.all.rp_filter", "1"));
+      // The kernel's mesh must turn forwarding on by itself.
+      host.sysctl(
+          Map.of("net.ipv4.ip_forward", kernel ? "0" : "1", "net.ipv4.conf.all.rp_filter", "1"));
       host.nft(
           """
           table ip other {

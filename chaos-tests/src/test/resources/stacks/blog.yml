@@ -8,9 +8,11 @@ services:
     depends_on: [app]
     links: [app]
     stop_signal: SIGKILL
-    command: httpd -f -c /etc/front.conf
+    command: httpd -f -h /www
+    environment:
+      BACKEND: http://app
     configs:
-      - {source: front, target: /etc/front.conf, mode: 0444}
+      - {source: forward, target: /www/cgi-bin/index.cgi, mode: 0555}
     ports: ["8081:80", "8081:80/udp"]
   app:
     image: ${IMAGE}
@@ -24,5 +26,5 @@ services:
     volumes:
       - ./site:/www:ro
 configs:
-  front:
-    file: ./front.conf
+  forward:
+    file: ./forward.sh

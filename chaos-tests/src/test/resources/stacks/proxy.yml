@@ -1,10 +1,14 @@
-# A shared proxy: other stacks join its network, and it finds them through the socket.
+# A shared proxy: other stacks join its network. Like Traefik, it mounts the socket.
 version: "3.8"
 services:
   proxy:
     image: ${IMAGE:?name the image}
     init: true
-    command: sh -c 'echo "P:/shop:http://shop_web:8000" > /tmp/conf; exec httpd -f -c /tmp/conf'
+    command: httpd -f -h /www
+    environment:
+      BACKEND: http://shop_web:8000
+    configs:
+      - {source: forward, target: /www/cgi-bin/index.cgi, mode: 0555}
     ports:
       - {target: 80, published: 8080, protocol: tcp, mode: host}
     volumes:
@@ -21,3 +25,6 @@ networks:
     name: public
     driver: overlay
     attachable: true
+configs:
+  forward:
+    file: ./forward.sh

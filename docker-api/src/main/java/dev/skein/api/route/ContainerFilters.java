@@ -1,19 +1,18 @@
 package dev.skein.api.route;
 
 import static dev.skein.api.ApiException.badRequest;
+import static dev.skein.api.route.FilterValues.combined;
+import static dev.skein.api.route.FilterValues.hasLabel;
+import static dev.skein.api.route.FilterValues.moment;
 
 import dev.skein.api.ApiException;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Filter;
-import java.time.DateTimeException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
@@ -96,21 +95,6 @@ final class ContainerFilters {
             });
   }
 
-  private static <T> Predicate<T> combined(
-      List<Filter> filters, BiFunction<String, String, Predicate<T>> one) {
-    Predicate<T> all = _ -> true;
-    for (var filter : filters) {
-      var values =
-          filter.getValuesList().stream().map(value -> one.apply(filter.getName(), value)).toList();
-      all =
-          all.and(
-              filter.getName().startsWith("label")
-                  ? item -> values.stream().allMatch(value -> value.test(item))
-                  : item -> values.stream().anyMatch(value -> value.test(item)));
-    }
-    return all;
-  }
-
   private static Predicate<ContainerInfo> named(String expression) {
     try {
       var found = Pattern.compile(expression).asPredicate();
@@ -127,11 +111,6 @@ final class ContainerFilters {
     return c -> c.getState().getStatus().equals(state);
   }
 
-  private static boolean hasLabel(Map<String, String> labels, String wanted) {
-    var parts = wanted.split("=", 2);
-    return parts.length == 1 ? labels.containsKey(wanted) : parts[1].equals(labels.get(parts[0]));
-  }
-
   private static boolean isImage(String image, String wanted) {
     return image.equals(wanted) || image.startsWith(wanted + ":") || image.startsWith(wanted + "@");
   }
@@ -145,16 +124,5 @@ final class ContainerFilters {
 
   private static Instant created(ContainerInfo container) {
     return Times.instant(container.getCreated());
-  }
-
-  private static Instant moment(String text, Instant now) {
-    try {
-      if (text.matches("[0-9]{1,12}")) {
-        return Instant.ofEpochSecond(Long.parseLong(text));
-      }
-      return text.contains("T") ? Instant.parse(text) : now.minus(Duration.parse("PT" + text));
-    } catch (DateTimeException e) {
-      throw badRequest("invalid filter 'until=" + text + "', expected 24h or 2006-01-02T15:04:05Z");
-    }
   }
 }

@@ -1,0 +1,51 @@
+package dev.skein.api.route;
+
+import static dev.skein.api.ApiException.badRequest;
+
+import dev.skein.proto.v1.Filter;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.Predicate;
+
+/// What the filters of containers and networks have in common.
+final class FilterValues {
+  private FilterValues() {}
+
+  /// Matches what passes all filters: any value of each, but every label.
+  static <T> Predicate<T> combined(
+      List<Filter> filters, BiFunction<String, String, Predicate<T>> one) {
+    Predicate<T> all = _ -> true;
+    for (var filter : filters) {
+      var values =
+          filter.getValuesList().stream().map(value -> one.apply(filter.getName(), value)).toList();
+      all =
+          all.and(
+              filter.getName().startsWith("label")
+                  ? item -> values.stream().allMatch(value -> value.test(item))
+                  : item -> values.stream().anyMatch(value -> value.test(item)));
+    }
+    return all;
+  }
+
+  /// Whether the labels have `KEY` or `KEY=VALUE`.
+  static boolean hasLabel(Map<String, String> labels, String wanted) {
+    var parts = wanted.split("=", 2);
+    return parts.length == 1 ? labels.containsKey(wanted) : parts[1].equals(labels.get(parts[0]));
+  }
+
+  /// The value of `until`: a time, or an age before now.
+  static Instant moment(String text, Instant now) {
+    try {
+      if (text.matches("[0-9]{1,12}")) {
+        return Instant.ofEpochSecond(Long.parseLong(text));
+      }
+      return text.contains("T") ? Instant.parse(text) : now.minus(Duration.parse("PT" + text));
+    } catch (DateTimeException | ArithmeticException e) {
+      throw badRequest("invalid filter 'until=" + text + "', expected 24h or 2006-01-02T15:04:05Z");
+    }
+  }
+}

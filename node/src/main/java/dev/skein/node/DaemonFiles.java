@@ -6,6 +6,7 @@ import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.DurableFile;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -112,7 +113,7 @@ final class DaemonFiles {
       writeRecord(readRecord().orElseThrow().toBuilder().setIncomplete(true).build());
     }
     identityStore.delete();
-    DirectoryTree.delete(worker());
+    FileTree.delete(worker());
     forgetRaft();
     Files.deleteIfExists(record());
     DurableFile.syncDirectory(root);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.state.ratis.RaftNode;
+import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.DockerSocket;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -51,7 +52,7 @@ final class DamagedNodeTest {
             "raft-meta.conf",
             "log_inprogress")) {
       for (var damage : Damage.values()) {
-        DirectoryTree.delete(data);
+        FileTree.delete(data);
         copy(intact, data);
         damage(find(data, name), damage);
         try (var _ = start(data)) {

@@ -11,7 +11,7 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevCluster.Check;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -196,7 +196,7 @@ public final class LocalCluster implements AutoCloseable {
         return;
       }
       cluster.down();
-      DirectoryTree.delete(cluster.root());
+      FileTree.delete(cluster.root());
     } catch (IOException e) {
       IO.println("something of the cluster is left: " + e);
     }

@@ -9,7 +9,7 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -114,7 +114,7 @@ final class Contender implements AutoCloseable {
       } finally {
         Sandbox.remove(sandbox.directory());
       }
-      DirectoryTree.delete(cluster.root());
+      FileTree.delete(cluster.root());
     }
   }
 }

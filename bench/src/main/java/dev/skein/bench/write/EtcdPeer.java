@@ -5,7 +5,7 @@ import com.google.protobuf.UnknownFieldSet;
 import com.google.protobuf.UnknownFieldSet.Field;
 import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
@@ -201,6 +201,6 @@ final class EtcdPeer implements Peer {
         Thread.currentThread().interrupt();
       }
     }
-    DirectoryTree.delete(directory);
+    FileTree.delete(directory);
   }
 }

@@ -5,10 +5,10 @@ import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.manager.auth.NodeSubject;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.RootAuthority;
-import dev.skein.node.DirectoryTree;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.worker.disk.FileTree;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -145,6 +145,6 @@ final class StorePeer implements Peer {
     for (var member : members) {
       member.process.onExit().join();
     }
-    DirectoryTree.delete(directory);
+    FileTree.delete(directory);
   }
 }

@@ -7,10 +7,10 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /// Checks that every manager's final state holds each object's last acknowledged change, unless a
 /// later change replaced it. A change of unknown outcome counts as later only if the object's
@@ -88,7 +88,7 @@ public final class KeptWrites {
     var old = held != null && held.version() < change.index();
     if (!old
         && (stamp == change.stamp()
-            ? isWhole(change.content(), content)
+            ? Objects.equals(change.content(), content)
             : possible.contains(stamp))) {
       return Optional.empty();
     }
@@ -98,9 +98,5 @@ public final class KeptWrites {
                 end.manager(),
                 held == null ? "no object" : held,
                 change.line(change.invokedNanos())));
-  }
-
-  private static boolean isWhole(@Nullable Content written, @Nullable Content held) {
-    return written == null ? held == null : written.equals(held);
   }
 }

@@ -51,7 +51,7 @@ public final class WatchOrder {
       var missing =
           covered.values().stream()
               .flatMap(List::stream)
-              .filter(change -> !stretch.told.contains(Told.of(change)))
+              .filter(change -> !stretch.told.contains(SnapshotSource.of(change)))
               .findFirst();
       if (missing.isPresent()) {
         return violated(
@@ -96,13 +96,13 @@ public final class WatchOrder {
   }
 
   /// Identifies an event: a log entry changes an object at most once.
-  private record Told(long index, String action, String name) {
-    static Told of(Operation change) {
-      return new Told(change.index(), told(change.kind()), change.key());
+  private record SnapshotSource(long index, String action, String name) {
+    static SnapshotSource of(Operation change) {
+      return new SnapshotSource(change.index(), told(change.kind()), change.key());
     }
 
-    static Told of(WatchEvent event) {
-      return new Told(event.index(), event.action(), event.name());
+    static SnapshotSource of(WatchEvent event) {
+      return new SnapshotSource(event.index(), event.action(), event.name());
     }
   }
 
@@ -120,7 +120,7 @@ public final class WatchOrder {
     private final String watcher;
     private final long after;
     private final List<WatchEvent> events = new ArrayList<>();
-    private final Set<Told> told = new HashSet<>();
+    private final Set<SnapshotSource> told = new HashSet<>();
     private @Nullable WatchEvent twice;
 
     Stretch(String watcher, long after) {
@@ -130,7 +130,7 @@ public final class WatchOrder {
 
     void add(WatchEvent event) {
       events.add(event);
-      if (!told.add(Told.of(event)) && twice == null) {
+      if (!told.add(SnapshotSource.of(event)) && twice == null) {
         twice = event;
       }
     }
@@ -187,13 +187,13 @@ public final class WatchOrder {
   /// Finds a creation or removal that no client can have requested. Ignores updates, which the
   /// leader may make itself.
   private static Optional<Verdict> phantom(List<Operation> history, List<Stretch> stretches) {
-    Set<Told> acknowledged = new HashSet<>();
+    Set<SnapshotSource> acknowledged = new HashSet<>();
     Map<String, Integer> possible = new HashMap<>();
     Set<String> keys = new HashSet<>();
     for (var operation : history) {
       keys.add(operation.key());
       if (operation.isAcknowledgedChange()) {
-        acknowledged.add(Told.of(operation));
+        acknowledged.add(SnapshotSource.of(operation));
       } else if (operation.isPossibleChange()) {
         possible.merge(told(operation.kind()) + " " + operation.key(), 1, Integer::sum);
       }
@@ -203,7 +203,7 @@ public final class WatchOrder {
       for (var event : stretch.events) {
         if (keys.contains(event.name())
             && !event.action().equals("update")
-            && !acknowledged.contains(Told.of(event))) {
+            && !acknowledged.contains(SnapshotSource.of(event))) {
           var what = event.action() + " " + event.name();
           var indexes = unexplained.computeIfAbsent(what, _ -> new HashSet<>());
           indexes.add(event.index());
@@ -245,10 +245,10 @@ public final class WatchOrder {
     return Optional.empty();
   }
 
-  private static List<Told> between(Stretch stretch, long after, long end) {
+  private static List<SnapshotSource> between(Stretch stretch, long after, long end) {
     return stretch.events.stream()
         .filter(event -> event.index() > after && event.index() < end)
-        .map(Told::of)
+        .map(SnapshotSource::of)
         .toList();
   }
 

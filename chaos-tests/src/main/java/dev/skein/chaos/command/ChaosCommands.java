@@ -36,17 +36,17 @@ public final class ChaosCommands implements CommandProvider {
   @Override
   public Command command() {
     return new Group(
-        "Hurt a cluster on purpose, and see whether it keeps what it promises.",
+        "Inject faults into a cluster and check its guarantees.",
         List.of(
             new Entry("doctor", "Show what this machine and the cluster allow", Doctor::leaf),
             new Entry("list", "List the faults", FaultListing::leaf),
             new Entry("explain", "Explain a fault", ChaosCommands::explain),
             new Entry("lint", "Check the file of an experiment", RunCommands::lint),
             new Entry("run", "Run an experiment", RunCommands::run),
-            new Entry("status", "Show what is in force", ChaosCommands::status),
-            new Entry("stop", "End what is in force", ChaosCommands::stop),
-            new Entry("report", "List what was run, or show one", RunCommands::report),
-            new Entry("inject", "What experiments run on a node", InjectCommand::leaf),
+            new Entry("status", "Show the active faults", ChaosCommands::status),
+            new Entry("stop", "End the active faults", ChaosCommands::stop),
+            new Entry("report", "List the runs, or show one", RunCommands::report),
+            new Entry("inject", "Inject a fault here; experiments run this", InjectCommand::leaf),
             new Entry(
                 "exercise",
                 "Repair a cluster, and be judged by its state",

@@ -30,10 +30,10 @@ import java.util.List;
 /// `skein chaos exercise …`
 final class ExerciseCommands {
 
-  private static final Flag SEED = Flag.uint("seed", "Give all of a class the same trouble");
+  private static final Flag SEED = Flag.uint("seed", "Give a whole class the same trouble");
 
   /// Time for the cluster to recover from the previous exercise.
-  private static final Duration WHOLE_WITHIN = Duration.ofSeconds(20);
+  private static final Duration HEALTHY_WITHIN = Duration.ofSeconds(20);
 
   private ExerciseCommands() {}
 
@@ -45,13 +45,13 @@ final class ExerciseCommands {
             new Entry("start", "Start an exercise", ExerciseCommands::start),
             new Entry("hint", "Show the next hint", ExerciseCommands::hint),
             new Entry("submit", "Predict; or end the exercise and be judged", Submission::leaf),
-            new Entry("score", "List what was reached", ExerciseCommands::score),
+            new Entry("score", "List the scores", ExerciseCommands::score),
             new Entry(
                 "proctor", "Watch an exercise; 'start' runs this", ExerciseCommands::proctor)));
   }
 
   private static Leaf list() {
-    return Leaf.of("[OPTIONS]", "List the exercises, and what was reached in them.")
+    return Leaf.of("[OPTIONS]", "List the exercises, with the best scores.")
         .flags(
             Flag.string("format", "string", "Format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
@@ -129,7 +129,7 @@ final class ExerciseCommands {
               var seed = given == null ? context.now().toEpochMilli() % 1_000_000 : given;
               context.println("Preparing the cluster...");
               context.out().flush();
-              requireWhole(lab);
+              requireHealthy(lab);
               var victim = exercise.plot().prepare(new Scene(lab, seed, "", () -> 0));
               var now = context.now().toEpochMilli();
               attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
@@ -139,8 +139,8 @@ final class ExerciseCommands {
             });
   }
 
-  private static void requireWhole(Lab lab) throws FailureException {
-    var missing = ClusterHealth.missing(lab, WHOLE_WITHIN);
+  private static void requireHealthy(Lab lab) throws FailureException {
+    var missing = ClusterHealth.missing(lab, HEALTHY_WITHIN);
     if (!missing.isEmpty()) {
       throw new FailureException(
           "an exercise needs a cluster that is whole:\n  - %s\n%s"
@@ -185,7 +185,7 @@ final class ExerciseCommands {
   }
 
   private static Leaf score() {
-    return Leaf.of("[OPTIONS]", "List what was reached, the latest last.")
+    return Leaf.of("[OPTIONS]", "List the scores, the latest last.")
         .flags(
             Flag.string("format", "string", "Format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only the points"))

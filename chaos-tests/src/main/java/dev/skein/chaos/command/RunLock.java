@@ -12,15 +12,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /// Allows one experiment at a time: a file in the lab's directory names its process.
-final class RunLock implements AutoCloseable {
+record RunLock(Path file) implements AutoCloseable {
 
   private static final String FILE = "running";
-
-  private final Path file;
-
-  private RunLock(Path file) {
-    this.file = file;
-  }
 
   /// Takes the lock for this process.
   ///

@@ -29,7 +29,7 @@ final class Submission {
       Flag.of("predict", "number", "Write a prediction down, before the trouble", Submission::read);
 
   /// Time for dead nodes to start, join and report again.
-  private static final Duration WHOLE_WITHIN = Duration.ofSeconds(30);
+  private static final Duration HEALTHY_WITHIN = Duration.ofSeconds(30);
 
   private Submission() {}
 
@@ -148,7 +148,7 @@ final class Submission {
     } catch (IOException e) {
       context.err().println("The exercise's services are not removed: " + e.getMessage());
     }
-    var missing = ClusterHealth.missing(lab, answers ? WHOLE_WITHIN : Duration.ZERO);
+    var missing = ClusterHealth.missing(lab, answers ? HEALTHY_WITHIN : Duration.ZERO);
     if (!missing.isEmpty()) {
       context.println("\nThe next exercise needs a cluster that is whole:");
       missing.forEach(what -> context.println("  - " + what));

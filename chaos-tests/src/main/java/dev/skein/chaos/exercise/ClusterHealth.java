@@ -103,7 +103,6 @@ public final class ClusterHealth {
   /// How to replace a cluster that can't be repaired.
   public static String howToReplace(Lab lab) {
     var isolated = lab.nodes().stream().anyMatch(LabNode::isIsolated);
-    return "What can't be repaired is made anew: skein dev down, then: skein dev up"
-        + (isolated ? " --isolated" : "");
+    return "To start over: skein dev down, then: skein dev up" + (isolated ? " --isolated" : "");
   }
 }

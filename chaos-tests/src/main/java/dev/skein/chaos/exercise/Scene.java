@@ -11,7 +11,7 @@ import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -131,7 +131,7 @@ public final class Scene {
       inject(Catalogue.find("crash").orElseThrow(), manager, Map.of());
       try (var entries = Files.newDirectoryStream(manager.data())) {
         for (var entry : entries) {
-          DirectoryTree.delete(entry);
+          FileTree.delete(entry);
         }
       }
       if (--left == lab.managers().size() / 2 + 1) {

@@ -14,15 +14,9 @@ import java.util.Set;
 
 /// Reads the managers' states through the cluster's API: its view of all managers, and the applied
 /// index of each manager that can be asked. Thread-safe.
-final class ApiVoters implements Quorum.VoterSource {
+record ApiVoters(Cluster cluster) implements Quorum.VoterSource {
 
   private static final int ANSWER_SECONDS = 3;
-
-  private final Cluster cluster;
-
-  ApiVoters(Cluster cluster) {
-    this.cluster = cluster;
-  }
 
   @Override
   public List<Voter> voters(Set<String> silent) throws IOException {

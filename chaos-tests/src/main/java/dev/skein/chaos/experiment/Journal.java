@@ -1,7 +1,7 @@
 package dev.skein.chaos.experiment;
 
 import com.google.gson.Gson;
-import dev.skein.chaos.experiment.RunRecord.Said;
+import dev.skein.chaos.experiment.RunRecord.TimelineEntry;
 import java.io.BufferedWriter;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,7 +22,7 @@ final class Journal implements AutoCloseable {
   private final BufferedWriter file;
   private final LongSupplier nanoTime;
   private final long begin;
-  private final List<Said> lines = new ArrayList<>();
+  private final List<TimelineEntry> lines = new ArrayList<>();
   private final Screen screen;
 
   Journal(Path file, Screen screen, LongSupplier nanoTime) throws IOException {
@@ -51,7 +51,7 @@ final class Journal implements AutoCloseable {
     if (lines.size() >= LINES_MAX) {
       return;
     }
-    var said = new Said(nowMillis(), text);
+    var said = new TimelineEntry(nowMillis(), text);
     lines.add(said);
     screen.line("%8s  %s".formatted(TimeFormat.since(said.atMillis()), text));
     try {
@@ -63,7 +63,7 @@ final class Journal implements AutoCloseable {
     }
   }
 
-  synchronized List<Said> lines() {
+  synchronized List<TimelineEntry> lines() {
     return List.copyOf(lines);
   }
 

@@ -14,19 +14,10 @@ import java.util.function.LongSupplier;
 /// The load on a cluster during an experiment: clients whose operations are recorded, and services
 /// with tasks.
 @SuppressWarnings("try") // Closing waits, and may be interrupted.
-final class Load implements AutoCloseable {
+record Load(WorkloadSettings settings, History history, Workload workload)
+    implements AutoCloseable {
 
   private static final int ANSWER_SECONDS = 3;
-
-  private final WorkloadSettings settings;
-  private final History history;
-  private final Workload workload;
-
-  private Load(WorkloadSettings settings, History history, Workload workload) {
-    this.settings = settings;
-    this.history = history;
-    this.workload = workload;
-  }
 
   /// Creates the services and starts the clients, after removing the remains of an aborted run.
   static Load start(Cluster cluster, Experiment experiment, History history, LongSupplier nanoTime)
@@ -60,14 +51,6 @@ final class Load implements AutoCloseable {
   /// Removes all services of experiments that have this cluster's prefix.
   static void removeAll(Cluster cluster) throws IOException {
     ExperimentServices.remove(cluster, ExperimentServices.find(cluster, cluster.prefix()));
-  }
-
-  WorkloadSettings settings() {
-    return settings;
-  }
-
-  Workload workload() {
-    return workload;
   }
 
   /// Latencies of the acknowledged writes since a time, in nanoseconds, ascending.

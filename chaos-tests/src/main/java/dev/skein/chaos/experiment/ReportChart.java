@@ -58,10 +58,8 @@ final class ReportChart {
   }
 
   private void label(String what) {
-    add("<text class=\"label\" x=\"%d\" y=\"%d\">%s</text>", LEFT - 10, y + LANE - 8, text(what));
-    add(
-        "<line class=\"grid\" x1=\"%d\" x2=\"%d\" y1=\"%d\" y2=\"%d\"/>",
-        LEFT, WIDTH - RIGHT, y + LANE, y + LANE);
+    write("label", LEFT - 10, y + LANE - 8, what);
+    grid(LEFT, WIDTH - RIGHT, y + LANE, y + LANE);
   }
 
   private void bar(long from, long to, String style, String title, String caption) {
@@ -71,9 +69,7 @@ final class ReportChart {
             + " rx=\"3\"/>",
         text(title), style, x(from), y + 3, width, LANE - 6);
     if (width > caption.length() * 7.5 + 8) {
-      add(
-          "<text class=\"caption\" x=\"%.1f\" y=\"%d\">%s</text>",
-          x(from) + 6, y + LANE - 8, text(caption));
+      write("caption", x(from) + 6, y + LANE - 8, caption);
     }
     add("</g>");
   }
@@ -81,9 +77,7 @@ final class ReportChart {
   private void fault(RunRecord.Bar bar) {
     label(bar.fault() + (bar.node().isEmpty() ? "" : " " + bar.node()));
     if (bar.beginMillis() < 0) {
-      add(
-          "<text class=\"skipped\" x=\"%d\" y=\"%d\">%s</text>",
-          LEFT + 6, y + LANE - 8, text(bar.state()));
+      write("skipped", LEFT + 6, y + LANE - 8, bar.state());
     } else {
       bar(
           bar.beginMillis(),
@@ -135,12 +129,8 @@ final class ReportChart {
     var decades = (int) Math.max(1, Math.ceil(Math.log10(max)));
     for (var i = 0; i <= decades; i++) {
       var at = y + LATENCY_HEIGHT - (double) LATENCY_HEIGHT * i / decades;
-      add(
-          "<line class=\"grid\" x1=\"%d\" x2=\"%d\" y1=\"%.1f\" y2=\"%.1f\"/>",
-          LEFT, WIDTH - RIGHT, at, at);
-      add(
-          "<text class=\"label\" x=\"%d\" y=\"%.1f\">%s ms</text>",
-          LEFT - 10, at + 4, "1" + "0".repeat(i));
+      grid(LEFT, WIDTH - RIGHT, at, at);
+      write("label", LEFT - 10, at + 4, "1" + "0".repeat(i) + " ms");
     }
     add(
         "<text class=\"label\" x=\"%d\" y=\"%d\">write latency</text>",
@@ -188,12 +178,16 @@ final class ReportChart {
     var step =
         TICK_SECONDS.stream().filter(tick -> seconds / tick <= TICKS_MAX).findFirst().orElse(3_600);
     for (var second = 0L; second <= seconds; second += step) {
-      add(
-          "<line class=\"grid\" x1=\"%.1f\" x2=\"%.1f\" y1=\"%d\" y2=\"%d\"/>",
-          x(second * 1_000), x(second * 1_000), TOP, at);
-      add(
-          "<text class=\"tick\" x=\"%.1f\" y=\"%d\">%d s</text>",
-          x(second * 1_000), at + 18, second);
+      grid(x(second * 1_000), x(second * 1_000), TOP, at);
+      write("tick", x(second * 1_000), at + 18, second + " s");
     }
+  }
+
+  private void grid(double x1, double x2, double y1, double y2) {
+    add("<line class=\"grid\" x1=\"%.1f\" x2=\"%.1f\" y1=\"%.1f\" y2=\"%.1f\"/>", x1, x2, y1, y2);
+  }
+
+  private void write(String style, double x, double y, String words) {
+    add("<text class=\"%s\" x=\"%.1f\" y=\"%.1f\">%s</text>", style, x, y, text(words));
   }
 }

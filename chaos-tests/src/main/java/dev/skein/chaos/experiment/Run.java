@@ -153,7 +153,7 @@ public final class Run {
     }
     recoveredMillis = Math.max(0, journal.nowMillis() - begin - LOOK.toMillis());
     journal.say("the cluster is well again");
-    return new End(Outcome.PASSED, "all that was looked at held");
+    return new End(Outcome.PASSED, "all checks held");
   }
 
   /// Waits until all hypotheses hold for a while and all services have converged.
@@ -257,7 +257,7 @@ public final class Run {
   /// Why a check can't be made from here; empty if it can.
   private Optional<String> unseen(Check check, RunMonitor watching) {
     if (check == Check.ONE_LEADER_PER_TERM && !watching.seesTerms()) {
-      return Optional.of("terms stand in the managers' logs, which can't be read from here");
+      return Optional.of("terms are in the managers' logs, which can't be read from here");
     }
     if (check == Check.EQUAL_STATES && cluster.entries().size() < cluster.managers().size()) {
       return Optional.of(
@@ -350,7 +350,7 @@ public final class Run {
   private void picture(Journal journal, RunMonitor watching) {
     if (screen.draws()) {
       screen.draw(
-          Picture.of(
+          LiveTimeline.of(
               journal.nowMillis(),
               injectors.stream().map(Injector::bar).toList(),
               watching.leader().orElse("?"),

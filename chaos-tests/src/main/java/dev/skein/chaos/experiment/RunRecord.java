@@ -27,7 +27,7 @@ public record RunRecord(
     List<Second> writes,
     List<Span> unconverged,
     List<Judged> verdicts,
-    List<Said> lines) {
+    List<TimelineEntry> lines) {
 
   /// The outcome of a run.
   public enum Outcome {
@@ -79,5 +79,5 @@ public record RunRecord(
   public record Judged(String check, String verdict, String text) {}
 
   /// A line of the timeline.
-  public record Said(long atMillis, String text) {}
+  public record TimelineEntry(long atMillis, String text) {}
 }

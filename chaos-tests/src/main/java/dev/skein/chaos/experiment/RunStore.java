@@ -4,7 +4,7 @@ import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonParseException;
 import dev.skein.cli.command.FailureException;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +39,7 @@ public final class RunStore {
     Files.createDirectories(runs);
     var old = all();
     for (var id : old.subList(0, Math.max(0, old.size() - RUNS_MAX + 1))) {
-      DirectoryTree.delete(directory(id));
+      FileTree.delete(directory(id));
     }
     var words = title.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
     var cut = words.substring(0, Math.min(words.length(), WORDS_CHARS_MAX));

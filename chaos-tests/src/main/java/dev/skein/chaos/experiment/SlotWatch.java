@@ -53,7 +53,7 @@ final class SlotWatch {
   }
 
   /// Asks the managers for their state.
-  interface Told {
+  interface SnapshotSource {
     /// The current services and tasks.
     ClusterSnapshot snapshot() throws IOException;
   }
@@ -78,7 +78,7 @@ final class SlotWatch {
   /// Checks the slots once.
   ///
   /// @return the managers' state
-  ClusterSnapshot look(Told told) throws IOException {
+  ClusterSnapshot look(SnapshotSource told) throws IOException {
     if (processes.isEmpty()) {
       var snapshot = told.snapshot();
       observe(snapshot, Set.of());

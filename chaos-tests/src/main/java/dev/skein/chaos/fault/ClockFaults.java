@@ -2,6 +2,7 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
 import dev.skein.chaos.lab.Clocks;
+import dev.skein.chaos.lab.Detached;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -76,20 +77,7 @@ final class ClockFaults {
     Files.createFile(going);
     var deadman = site.arm(List.of(List.of("rm", "-f", going.toString())));
     // Once the file is gone, the script sets the clock right and ends.
-    var jumps =
-        new ProcessBuilder(
-                "setsid",
-                "sh",
-                "-c",
-                JUMPS,
-                going.toString(),
-                clock.toString(),
-                "+" + by,
-                "-" + by,
-                site.text("every"))
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .start();
+    var jumps = Detached.start(JUMPS, going, clock, "+" + by, "-" + by, site.text("every"));
     return () -> {
       Files.deleteIfExists(going);
       jumps.onExit().join();

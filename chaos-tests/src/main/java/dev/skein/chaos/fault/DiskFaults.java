@@ -1,6 +1,7 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
+import dev.skein.chaos.lab.Detached;
 import dev.skein.chaos.lab.Disk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Tracer;
@@ -32,25 +33,21 @@ final class DiskFaults {
 
   static List<Fault> all() {
     return List.of(
-        new Fault(
+        Fault.of(
             "disk.full",
             "The node's disk is full",
             "All free space of the node's disk is taken, and what a manager's log has allocated"
                 + " ahead. A manager that cannot store its log must stop rather than acknowledge;"
                 + " the others go on. Once there is room again, it starts and catches up.",
-            List.of(Need.DISK),
-            true,
-            List.of(),
-            DiskFaults::fill),
-        new Fault(
+            DiskFaults::fill,
+            Need.DISK),
+        Fault.of(
             "disk.freeze",
             "The node's disk hangs",
             "Each write waits until the fault ends (fsfreeze). A leader that cannot write must give"
                 + " way; nothing that it had not stored may be acknowledged.",
-            List.of(Need.DISK),
-            true,
-            List.of(),
-            DiskFaults::freeze),
+            DiskFaults::freeze,
+            Need.DISK),
         new Fault(
             "disk.slow",
             "The node's disk hangs again and again",
@@ -59,16 +56,14 @@ final class DiskFaults {
             true,
             List.of(new Option("ms", "200", "[1-9][0-9]{1,2}", "milliseconds of each, to 999")),
             DiskFaults::slow),
-        new Fault(
+        Fault.of(
             "disk.fail",
             "The node's disk fails all reads and writes",
             "Every access gets an input/output error, fsync too (the file system is shut down). A"
                 + " manager must stop within seconds and never acknowledge what it could not store."
                 + " What was not fsynced is lost.",
-            List.of(Need.DISK),
-            true,
-            List.of(),
-            DiskFaults::fail),
+            DiskFaults::fail,
+            Need.DISK),
         new Fault(
             "disk.sync-fail",
             "The node's disk fails to fsync, while reads and writes go on",
@@ -81,16 +76,14 @@ final class DiskFaults {
             List.of(
                 new Option("which", "all", "all|first", "all of them, or each thread's first one")),
             DiskFaults::failSync),
-        new Fault(
+        Fault.of(
             "power.cut",
             "The node's power fails; what was not fsynced is lost",
             "All processes die and the file system loses what it was not told to keep. After the"
                 + " restart each acknowledged write must still be there, and the term and vote that"
                 + " the node had given.",
-            List.of(Need.DISK),
-            true,
-            List.of(),
-            DiskFaults::cutPower));
+            DiskFaults::cutPower,
+            Need.DISK));
   }
 
   private static Injection fill(Site site) throws IOException {
@@ -149,11 +142,7 @@ final class DiskFaults {
     Files.createFile(going);
     var deadman = site.arm(List.of(List.of("rm", "-f", going.toString()), site.startCommand()));
     // The script ends by itself and leaves the disk thawed; killing it could leave the disk frozen.
-    var pulse =
-        new ProcessBuilder("setsid", "sh", "-c", PULSE, going.toString(), data, site.text("ms"))
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .start();
+    var pulse = Detached.start(PULSE, going, data, site.text("ms"));
     return () -> {
       Files.deleteIfExists(going);
       pulse.onExit().join();

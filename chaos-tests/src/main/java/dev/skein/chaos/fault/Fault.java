@@ -71,4 +71,9 @@ public record Fault(
   public Optional<String> unsupported(Cluster cluster) {
     return needs.stream().flatMap(need -> need.missing(cluster).stream()).findFirst();
   }
+
+  /// A fault without options that lasts until it is ended.
+  static Fault of(String name, String summary, String explanation, Action action, Need... needs) {
+    return new Fault(name, summary, explanation, List.of(needs), true, List.of(), action);
+  }
 }

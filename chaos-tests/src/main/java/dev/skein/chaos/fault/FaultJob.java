@@ -74,7 +74,7 @@ public final class FaultJob {
     var job = new FaultJob(cluster, site.member(), name, site.lasts());
     try {
       job.await("has begun", START_WITHIN, false);
-      job.requireWell();
+      job.requireNoFailure();
     } catch (IOException e) {
       cluster.remove(name);
       throw e;
@@ -133,7 +133,7 @@ public final class FaultJob {
       return;
     }
     await("is undone", END_WITHIN, true);
-    requireWell();
+    requireNoFailure();
     cluster.remove(name);
   }
 
@@ -189,7 +189,7 @@ public final class FaultJob {
   }
 
   /// Throws the error of a failed task.
-  private void requireWell() throws IOException {
+  private void requireNoFailure() throws IOException {
     for (var task : tasks()) {
       var state = Json.text(task, "Status.State");
       if (state.equals("failed") || state.equals("rejected")) {

@@ -38,35 +38,29 @@ final class LogFaults {
 
   static List<Fault> all() {
     return List.of(
-        new Fault(
+        Fault.of(
             "log.torn",
             "The end of a manager's log is missing",
             "The daemon is killed, and the last bytes of its log are zeroed, as when a disk had"
                 + " kept only a part of the last write. The manager drops what is not whole and"
                 + " gets it again from the others.",
-            List.of(Need.LAB),
-            true,
-            List.of(),
-            site -> damage(site, "log_", LogFaults::tear)),
-        new Fault(
+            site -> damage(site, "log_", LogFaults::tear),
+            Need.LAB),
+        Fault.of(
             "log.flip",
             "A bit of a manager's log is flipped",
-            "The daemon is killed, and one bit in its log is turned round. The checksum of the"
+            "The daemon is killed, and one bit in its log is flipped. The checksum of the"
                 + " entry tells: the manager refuses to start, or drops the log's end and gets it"
                 + " again.",
-            List.of(Need.LAB),
-            true,
-            List.of(),
-            site -> damage(site, "log_", LogFaults::flip)),
-        new Fault(
+            site -> damage(site, "log_", LogFaults::flip),
+            Need.LAB),
+        Fault.of(
             "snapshot.flip",
             "A bit of a manager's snapshot is flipped",
-            "The daemon is killed, and one bit in its newest snapshot is turned round. Its seal"
+            "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
                 + " tells: the manager refuses to start.",
-            List.of(Need.LAB),
-            true,
-            List.of(),
-            site -> damage(site, "snapshot.", LogFaults::flip)));
+            site -> damage(site, "snapshot.", LogFaults::flip),
+            Need.LAB));
   }
 
   /// Damages a file.

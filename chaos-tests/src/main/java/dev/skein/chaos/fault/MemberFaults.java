@@ -16,24 +16,18 @@ final class MemberFaults {
 
   static List<Fault> all() {
     return List.of(
-        new Fault(
+        Fault.of(
             "demote",
             "A manager is demoted, and promoted again",
             "The manager leaves the Raft group and its state is removed; at the end it joins again"
                 + " and gets all of it.",
-            List.of(),
-            true,
-            List.of(),
             MemberFaults::demote),
-        new Fault(
+        Fault.of(
             "drain",
             "A node is drained, and active again",
             "Its tasks stop here and run elsewhere, where another node may have them. Clients of a"
                 + " published service lose no request, if its replicas say goodbye"
                 + " (docs/draining.md).",
-            List.of(),
-            true,
-            List.of(),
             MemberFaults::drain),
         new Fault(
             "lead",

@@ -9,105 +9,61 @@ import dev.skein.chaos.lab.Tracer;
 import dev.skein.cli.dev.SystemCommand;
 import java.nio.file.Files;
 import java.util.Optional;
-import java.util.function.Function;
 
 /// A fault's requirement of the machine or the lab.
 public enum Need {
   /// A process on the node, to inject the fault.
-  HAND {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return Optional.empty();
-    }
-  },
+  PROCESS,
   /// The directories and the launcher of a local cluster.
-  LAB {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return lab(cluster, lab -> Optional.empty());
-    }
-  },
+  LAB,
   /// A network of the node's own and the kernel's packet filter.
-  FILTER {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      // On another machine, this is checked when the fault is injected.
-      return cluster instanceof Lab
-          ? isolated(cluster).or(() -> tool("nft", "--version", "nftables"))
-          : Optional.empty();
-    }
-  },
+  FILTER,
   /// A network of the node's own and traffic control.
-  SHAPER {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return isolated(cluster).or(() -> tool("tc", "-V", "iproute2"));
-    }
-  },
+  SHAPER,
   /// A network of the node's own and links that end in a program.
-  DELAY {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return isolated(cluster).or(DelayLine::missing);
-    }
-  },
+  DELAY,
   /// A disk of the node's own.
-  DISK {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return isolated(cluster);
-    }
-  },
+  DISK,
   /// A containerd and a registry of the node's own.
-  SANDBOX {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return cluster instanceof Lab lab && lab.sandbox().isPresent()
-          ? isolated(cluster)
-          : Optional.of(
-              "needs root and: apt-get install containerd runc docker-registry busybox-static");
-    }
-  },
+  SANDBOX,
   /// A tool that intercepts a daemon's system calls.
-  TRACER {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return lab(cluster, lab -> tool("strace", "-V", "strace").or(Tracer::missing));
-    }
-  },
+  TRACER,
   /// Daemons with an adjustable clock.
-  CLOCK {
-    @Override
-    Optional<String> missing(Cluster cluster) {
-      return lab(
-          cluster,
-          lab ->
-              lab.nodes().stream().allMatch(node -> Files.exists(node.beside(Clocks.FILE)))
-                  ? Optional.empty()
-                  : Optional.of(
-                      "its daemons run on the machine's clock; start the lab with clocks, which"
-                          + " needs libfaketime: apt-get install libfaketime"));
-    }
-  };
+  CLOCK;
 
   /// What is missing, and how to get it; empty if nothing is missing.
-  abstract Optional<String> missing(Cluster cluster);
-
-  private static Optional<String> isolated(Cluster cluster) {
-    return lab(
-        cluster,
-        lab ->
-            lab.nodes().stream().allMatch(LabNode::isIsolated)
-                ? Optional.empty()
-                : Optional.of(
-                    "its nodes share this machine's network and disk; start it as root with: skein"
-                        + " dev up --isolated"));
+  Optional<String> missing(Cluster cluster) {
+    if (!(cluster instanceof Lab lab)) {
+      // Another machine checks its packet filter when the fault is injected.
+      return unless(this == PROCESS || this == FILTER, "only for the local cluster: skein dev up");
+    }
+    var isolated =
+        unless(
+            lab.nodes().stream().allMatch(LabNode::isIsolated),
+            "its nodes share this machine's network and disk; start it as root with: skein"
+                + " dev up --isolated");
+    return switch (this) {
+      case PROCESS, LAB -> Optional.empty();
+      case FILTER -> isolated.or(() -> tool("nft", "--version", "nftables"));
+      case SHAPER -> isolated.or(() -> tool("tc", "-V", "iproute2"));
+      case DELAY -> isolated.or(DelayLine::missing);
+      case DISK -> isolated;
+      case SANDBOX ->
+          lab.sandbox().isPresent()
+              ? isolated
+              : Optional.of(
+                  "needs root and: apt-get install containerd runc docker-registry busybox-static");
+      case TRACER -> tool("strace", "-V", "strace").or(Tracer::missing);
+      case CLOCK ->
+          unless(
+              lab.nodes().stream().allMatch(node -> Files.exists(node.beside(Clocks.FILE))),
+              "its daemons run on the machine's clock; start the lab with clocks, which"
+                  + " needs libfaketime: apt-get install libfaketime");
+    };
   }
 
-  private static Optional<String> lab(Cluster cluster, Function<Lab, Optional<String>> missing) {
-    return cluster instanceof Lab lab
-        ? missing.apply(lab)
-        : Optional.of("only for the local cluster: skein dev up");
+  private static Optional<String> unless(boolean present, String problem) {
+    return present ? Optional.empty() : Optional.of(problem);
   }
 
   private static Optional<String> tool(String name, String probe, String pack) {

@@ -182,22 +182,10 @@ final class NetworkFaults {
   private static Injection rate(Site site) throws IOException {
     var deadman =
         site.arm(List.of(site.machine().inside("tc", "qdisc", "del", "dev", "eth0", "root")));
-    SystemCommand.run(
-        site.node()
-            .inside(
-                "tc",
-                "qdisc",
-                "add",
-                "dev",
-                "eth0",
-                "root",
-                "tbf",
-                "rate",
-                site.text("kbit") + "kbit",
-                "burst",
-                "32kb",
-                "latency",
-                "400ms"));
+    var shape =
+        "tc qdisc add dev eth0 root tbf rate %dkbit burst 32kb latency 400ms"
+            .formatted(site.number("kbit"));
+    SystemCommand.run(site.node().inside(shape.split(" ")));
     return deadman::fire;
   }
 

@@ -12,53 +12,45 @@ final class ProcessFaults {
 
   static List<Fault> all() {
     return List.of(
-        new Fault(
+        Fault.of(
             "kill",
             "The daemon is killed; its tasks go on",
             "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go on"
                 + " and the next daemon takes them over. If it led, another manager must lead"
                 + " within a second or two; no acknowledged write is lost.",
-            List.of(Need.HAND),
-            true,
-            List.of(),
-            ProcessFaults::kill),
-        new Fault(
+            ProcessFaults::kill,
+            Need.PROCESS),
+        Fault.of(
             "crash",
             "The daemon and all its tasks are killed",
             "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps what"
                 + " was written. Its replicas must run elsewhere a few seconds later, and nothing"
                 + " may run twice when it returns.",
-            List.of(Need.HAND),
-            true,
-            List.of(),
-            ProcessFaults::crash),
-        new Fault(
+            ProcessFaults::crash,
+            Need.PROCESS),
+        Fault.of(
             "pause",
             "The daemon and all its tasks are frozen",
             "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that wakes"
                 + " up must not answer from the past; a worker that was given up ends what runs"
                 + " elsewhere by now.",
-            List.of(Need.HAND),
-            true,
-            List.of(),
-            ProcessFaults::pause),
+            ProcessFaults::pause,
+            Need.PROCESS),
         new Fault(
             "task.kill",
             "A task of the node is killed",
             "SIGKILL to the processes of one task. It must be replaced by its restart policy.",
-            List.of(Need.HAND),
+            List.of(Need.PROCESS),
             false,
             List.of(),
             site -> onTasks(site, "KILL")),
-        new Fault(
+        Fault.of(
             "task.hang",
             "The tasks of the node hang",
             "SIGSTOP to the processes of the tasks, while the daemon goes on. Only a health check"
                 + " notices that.",
-            List.of(Need.HAND),
-            true,
-            List.of(),
-            site -> onTasks(site, "STOP")));
+            site -> onTasks(site, "STOP"),
+            Need.PROCESS));
   }
 
   private static Injection kill(Site site) throws IOException {

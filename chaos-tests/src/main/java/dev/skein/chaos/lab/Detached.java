@@ -1,5 +1,6 @@
 package dev.skein.chaos.lab;
 
+import java.io.IOException;
 import java.util.List;
 
 /// Shells that outlive the process that started them, even if that is a cluster's task.
@@ -25,5 +26,17 @@ public final class Detached {
   public static List<String> shell(String script) {
     var whole = LEAVE_TASK + script;
     return List.of("setsid", "sh", "-c", whole, whole);
+  }
+
+  /// Starts a script in a session of its own, and discards its output.
+  ///
+  /// @param arguments the script's `$0`, `$1`, …
+  public static Process start(String script, Object... arguments) throws IOException {
+    var builder = new ProcessBuilder("setsid", "sh", "-c", script);
+    List.of(arguments).forEach(each -> builder.command().add(each.toString()));
+    return builder
+        .redirectErrorStream(true)
+        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+        .start();
   }
 }

@@ -2,6 +2,8 @@ package dev.skein.chaos.lab;
 
 import com.google.gson.JsonObject;
 import dev.skein.chaos.RealTime;
+import dev.skein.chaos.check.LeaderTerms;
+import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.workload.Manager;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.command.Interrupts;
@@ -10,9 +12,10 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.cli.format.Json;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -340,6 +343,16 @@ public final class Lab implements Cluster, AutoCloseable {
     return command;
   }
 
+  /// The leaders and their terms so far, from the managers' logs.
+  public List<Reign> reigns() throws IOException {
+    var reigns = new ArrayList<Reign>();
+    for (var manager : managers()) {
+      var log = Files.readAllLines(manager.log(), StandardCharsets.ISO_8859_1);
+      reigns.addAll(LeaderTerms.of(manager.name(), log));
+    }
+    return reigns;
+  }
+
   DevCluster cluster() {
     return cluster;
   }
@@ -363,6 +376,6 @@ public final class Lab implements Cluster, AutoCloseable {
     } finally {
       Sandbox.remove(cluster.root().resolve(SANDBOX));
     }
-    DirectoryTree.delete(cluster.root());
+    FileTree.delete(cluster.root());
   }
 }

@@ -58,7 +58,7 @@ public final class MeshProbe implements AutoCloseable {
   private MeshProbe(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
     this.cluster = cluster;
     this.port = port;
-    this.pause = pause;
+    this.pause = pause.multipliedBy(cluster.nodes().size());
     this.nanoTime = nanoTime;
   }
 
@@ -67,36 +67,25 @@ public final class MeshProbe implements AutoCloseable {
   /// @param pause between two calls to any node; for each node, multiplied by the number of nodes
   /// @param nanoTime monotonic clock in nanoseconds
   public static MeshProbe start(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
-    var probe = of(cluster, port, pause, nanoTime);
-    probe.threads.forEach(Thread::start);
-    return probe;
+    return new MeshProbe(cluster, port, pause, nanoTime).call(false);
   }
 
   /// Like [#start], with a second caller for each node that keeps its connection. The service must
   /// send a `Content-Length`.
   public static MeshProbe startBoth(
       Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
-    var probe = of(cluster, port, pause, nanoTime);
-    cluster.nodes().forEach(node -> probe.addCaller(node, true));
-    probe.threads.forEach(Thread::start);
-    return probe;
+    return start(cluster, port, pause, nanoTime).call(true);
   }
 
-  private static MeshProbe of(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
-    var nodes = cluster.nodes();
-    var probe = new MeshProbe(cluster, port, pause.multipliedBy(nodes.size()), nanoTime);
-    nodes.forEach(node -> probe.addCaller(node, false));
-    return probe;
+  private MeshProbe call(boolean keep) {
+    for (var node : cluster.nodes()) {
+      var name = "mesh-%s-%d-%s".formatted(keep ? "keeper" : "probe", port, node.name());
+      threads.add(Thread.ofPlatform().daemon().name(name).start(() -> run(node, keep)));
+    }
+    return this;
   }
 
-  private void addCaller(Member node, boolean keep) {
-    threads.add(
-        Thread.ofPlatform()
-            .daemon()
-            .name("mesh-%s-%d-%s".formatted(keep ? "keeper" : "probe", port, node.name()))
-            .unstarted(() -> run(node, keep)));
-  }
-
+  @SuppressWarnings("try") // A closed keeper connects again.
   private void run(Member node, boolean keep) {
     try {
       var network = cluster.network();
@@ -116,7 +105,7 @@ public final class MeshProbe implements AutoCloseable {
           remember(new Call(node.name(), begin, nanoTime.getAsLong() - begin, answered, keep));
           underWay.remove(Thread.currentThread());
         } else {
-          keeper.disconnect();
+          keeper.close();
         }
         LockSupport.parkNanos(pause.toNanos());
       }
@@ -140,22 +129,18 @@ public final class MeshProbe implements AutoCloseable {
           connection = open;
         }
         if (!open.get("/", true)) {
-          disconnect();
+          close();
         }
         return true;
       } catch (IOException e) {
-        disconnect();
+        close();
         return false;
       }
     }
 
+    /// Closes the connection; the next call opens a new one.
     @Override
     public void close() {
-      disconnect();
-    }
-
-    /// Closes the connection; the next call opens a new one.
-    void disconnect() {
       var open = connection;
       connection = null;
       if (open != null) {
@@ -198,13 +183,7 @@ public final class MeshProbe implements AutoCloseable {
 
   /// The calls that began at a time or later, oldest first.
   public synchronized List<Call> since(long nanos) {
-    var recent = new ArrayList<Call>();
-    for (var call : calls) {
-      if (call.nanos() - nanos >= 0) {
-        recent.add(call);
-      }
-    }
-    return recent;
+    return calls.stream().filter(call -> call.nanos() - nanos >= 0).toList();
   }
 
   /// The calls that began within a period, oldest first. Waits for those that are under way.

@@ -57,7 +57,7 @@ final class Answers {
   }
 
   /// Whether to avoid the manager for a while.
-  static boolean isOfNoUse(IOException failure) {
+  static boolean isUnavailable(IOException failure) {
     return failure instanceof UnreachableException
         || failure instanceof UnknownOutcomeException
         || (failure instanceof ApiException e && e.status() == 503);

@@ -226,7 +226,7 @@ final class ClosedLoop {
     } catch (IOException e) {
       call.end(Answers.outcome(call.kind, e), content, 0, reason(e));
       forget(call.key, e);
-      if (call.kind == Kind.CREATE && !Answers.isOfNoUse(e)) {
+      if (call.kind == Kind.CREATE && !Answers.isUnavailable(e)) {
         read(call.key);
       }
     }
@@ -240,7 +240,7 @@ final class ClosedLoop {
   }
 
   private void avoid(IOException failure) {
-    if (Answers.isOfNoUse(failure)) {
+    if (Answers.isUnavailable(failure)) {
       avoidUntil[turn] = nanoTime.getAsLong() + AVOID_NANOS;
     }
   }

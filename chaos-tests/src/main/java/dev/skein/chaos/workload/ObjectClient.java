@@ -14,17 +14,11 @@ import org.jspecify.annotations.Nullable;
 /// A workload's objects at one manager. Each object is a service whose label holds the stamp. No
 /// node matches its constraint, so it costs the managers work and the workers none. Used by one
 /// thread.
-final class ObjectClient implements Closeable {
+record ObjectClient(EngineClient client) implements Closeable {
   private static final String STAMP = "stamp";
 
   /// Marks every service that experiments create.
   private static final String LABEL = "dev.skein.chaos";
-
-  private final EngineClient client;
-
-  ObjectClient(EngineClient client) {
-    this.client = client;
-  }
 
   /// An object as read.
   ///

@@ -20,20 +20,10 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /// Reads the checkers' data from one manager. Each call opens its own connection. Thread-safe.
-public final class Observer {
-  private final Manager manager;
-  private final int answerSeconds;
-  private final LongSupplier nanoTime;
-
-  /// Creates an observer without connecting.
-  ///
-  /// @param answerSeconds time limit for an answer
-  /// @param nanoTime monotonic clock in nanoseconds
-  public Observer(Manager manager, int answerSeconds, LongSupplier nanoTime) {
-    this.manager = manager;
-    this.answerSeconds = answerSeconds;
-    this.nanoTime = nanoTime;
-  }
+///
+/// @param answerSeconds time limit for an answer
+/// @param nanoTime monotonic clock in nanoseconds
+public record Observer(Manager manager, int answerSeconds, LongSupplier nanoTime) {
 
   /// The workload's objects in the cluster, read through this manager.
   ///

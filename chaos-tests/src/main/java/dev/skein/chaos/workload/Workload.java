@@ -166,7 +166,7 @@ public final class Workload implements AutoCloseable {
   private boolean await(BooleanSupplier condition, Duration within) {
     var end = nanoTime.getAsLong() + within.toNanos();
     while (!condition.getAsBoolean()) {
-      requireWell();
+      requireNoFailure();
       if (nanoTime.getAsLong() - end > 0) {
         return false;
       }
@@ -175,7 +175,7 @@ public final class Workload implements AutoCloseable {
     return true;
   }
 
-  private void requireWell() {
+  private void requireNoFailure() {
     var bug = failure.get();
     if (bug != null) {
       throw new IllegalStateException("the workload failed by itself", bug);
@@ -191,7 +191,7 @@ public final class Workload implements AutoCloseable {
         throw new IllegalStateException(thread.getName() + " hangs in a call");
       }
     }
-    requireWell();
+    requireNoFailure();
   }
 
   /// Stops everything. An interruption only ends the wait.

@@ -6,9 +6,9 @@ import dev.skein.chaos.experiment.RunRecord.Bar;
 import dev.skein.chaos.experiment.RunRecord.Judged;
 import dev.skein.chaos.experiment.RunRecord.Lead;
 import dev.skein.chaos.experiment.RunRecord.Outcome;
-import dev.skein.chaos.experiment.RunRecord.Said;
 import dev.skein.chaos.experiment.RunRecord.Second;
 import dev.skein.chaos.experiment.RunRecord.Span;
+import dev.skein.chaos.experiment.RunRecord.TimelineEntry;
 import java.io.StringReader;
 import java.nio.file.Path;
 import java.time.ZoneOffset;
@@ -42,7 +42,7 @@ class ReportPageTest {
         List.of(new Second(0, 10, 0, 2.5, 40), new Second(1, 0, 3, 0, 0)),
         List.of(new Span(4_000, 6_000, "chaos-1: 1 of 2 run")),
         List.of(new Judged("watch", "violated", "a gap\nat <5>")),
-        List.of(new Said(3_000, "kill at m1 (leader)")));
+        List.of(new TimelineEntry(3_000, "kill at m1 (leader)")));
   }
 
   @Test

@@ -2,8 +2,6 @@ package dev.skein.chaos.gate;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Injection;
@@ -19,11 +17,9 @@ import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.MeshProbe.Call;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.workload.Audit;
-import dev.skein.chaos.workload.Manager;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -126,8 +122,7 @@ final class Gate {
     var swarm = new JsonObject();
     swarm.add("Raft", JsonParser.parseString("{\"SnapshotInterval\": 2000}"));
     // On a busy machine a killed daemon takes over 3 s to come back. With the default of 1 s its
-    // tasks
-    // would be replaced by then.
+    // tasks would be replaced by then.
     swarm.add("Dispatcher", JsonParser.parseString("{\"HeartbeatPeriod\": 2000000000}"));
     try (var lab = Lab.create(launcher, plan.withSwarm(swarm))) {
       try {
@@ -151,10 +146,7 @@ final class Gate {
     var begin = System.nanoTime();
     lab.onNote(note -> says.accept("%8.2f  %s".formatted((System.nanoTime() - begin) / 1e9, note)));
     Services.create(lab, SOON);
-    var managers =
-        lab.managers().stream()
-            .map(node -> new Manager(node.name(), Endpoint.parse("unix://" + node.socket())))
-            .toList();
+    var managers = lab.entries();
     var settings =
         new WorkloadSettings(
             seed, WorkloadSettings.CLIENTS_PER_KEY_MAX, KEYS, "wl-", ANSWER_SECONDS, PAUSE);
@@ -189,7 +181,7 @@ final class Gate {
       lab.note("auditing " + workload.acknowledged() + " acknowledged operations");
       all.addAll(
           new Audit(managers, settings, System::nanoTime)
-              .of(history, workload.lastChange(), reigns(lab), SOON));
+              .of(history, workload.lastChange(), lab.reigns(), SOON));
       all.add(monitor.awaitConvergence(SOON));
       all.addAll(monitor.verdicts());
       all.add(matrix.requests());
@@ -336,14 +328,6 @@ final class Gate {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  private static List<Reign> reigns(Lab lab) throws IOException {
-    var reigns = new ArrayList<Reign>();
-    for (var manager : lab.managers()) {
-      reigns.addAll(LeaderTerms.of(manager.name(), Files.readAllLines(manager.log())));
-    }
-    return reigns;
   }
 
   private void keep(Lab lab) throws IOException {

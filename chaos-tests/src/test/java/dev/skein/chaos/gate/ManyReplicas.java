@@ -1,7 +1,6 @@
 package dev.skein.chaos.gate;
 
 import com.google.gson.JsonElement;
-import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.workload.Workload;
@@ -12,7 +11,6 @@ import dev.skein.cli.format.Json;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.reconcile.ReconcilePlanner;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -43,7 +41,7 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   void comeAndGo() throws IOException {
     var row = Row.crowd(REPLICAS);
     lab.note("== " + row.name());
-    var reigns = reigns();
+    var reigns = lab.reigns().size();
     workload.takeLongestGap();
     var began = System.nanoTime();
     var made = began;
@@ -62,7 +60,7 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
     if (gap.compareTo(GAP_MAX) > 0) {
       matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
-    var changes = reigns() - reigns;
+    var changes = lab.reigns().size() - reigns;
     if (changes > LEADER_CHANGES_MAX) {
       matrix.problem(row, "the leader changed %d times".formatted(changes));
     }
@@ -90,14 +88,5 @@ record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   private boolean hasLastTask() throws IOException {
     var last = Map.of("service", List.of(SERVICE), "name", List.of(SERVICE + "." + TASKS + "."));
     return !lab.list(Query.of("/tasks").filters(last).toString()).isEmpty();
-  }
-
-  /// How many times a manager has become leader.
-  private long reigns() throws IOException {
-    var count = 0L;
-    for (var manager : lab.managers()) {
-      count += LeaderTerms.of(manager.name(), Files.readAllLines(manager.log())).size();
-    }
-    return count;
   }
 }

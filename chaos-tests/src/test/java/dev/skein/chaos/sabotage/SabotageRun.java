@@ -1,23 +1,19 @@
 package dev.skein.chaos.sabotage;
 
 import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.check.UniqueEndpoints;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.history.History;
-import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.Lab.Plan;
 import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.workload.Audit;
-import dev.skein.chaos.workload.Manager;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
-import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -88,7 +84,7 @@ public final class SabotageRun {
       return new SabotageRun(defect, seed, says, remains)
           .in(launcher, plan(defect).with(JAVA_OPTIONS, agent), true);
     } finally {
-      DirectoryTree.delete(directory);
+      FileTree.delete(directory);
     }
   }
 
@@ -100,15 +96,7 @@ public final class SabotageRun {
   }
 
   private static Plan plan(Defect defect) {
-    var plan = Plan.of(defect.managers(), 0);
-    return new Plan(
-        plan.managers(),
-        plan.workers(),
-        Isolation.missing().isEmpty(),
-        plan.clocks(),
-        false,
-        plan.swarm(),
-        plan.environment());
+    return Plan.of(defect.managers(), 0).withIsolation(Isolation.missing().isEmpty());
   }
 
   private SabotageResult in(Path launcher, Plan plan, boolean sabotaged)
@@ -162,10 +150,7 @@ public final class SabotageRun {
   }
 
   private List<Verdict> verdicts(Lab lab) throws IOException, InterruptedException {
-    var managers =
-        lab.managers().stream()
-            .map(node -> new Manager(node.name(), new Endpoint.Unix(node.socket().toString())))
-            .toList();
+    var managers = lab.entries();
     if (defect.needsPowerCut()) {
       // The power cut should lose acknowledged changes, not the cluster itself.
       for (var node : lab.nodes()) {
@@ -197,7 +182,7 @@ public final class SabotageRun {
       var verdicts =
           new ArrayList<>(
               new Audit(managers, settings, System::nanoTime)
-                  .of(history, workload.lastChange(), reigns(lab), AUDIT_MAX));
+                  .of(history, workload.lastChange(), lab.reigns(), AUDIT_MAX));
       // Skip the endpoints: the workload's tasks are never placed.
       monitor.verdicts().stream()
           .filter(verdict -> !verdict.check().equals(UniqueEndpoints.CHECK))
@@ -216,7 +201,7 @@ public final class SabotageRun {
   /// Restarts all daemons until the check of leaders' terms fails. One restart is usually enough.
   /// But after split votes, the first election ends in a new, later term.
   private static void restart(Lab lab) throws IOException {
-    for (var i = 0; i < RESTARTS && LeaderTerms.check(reigns(lab)) instanceof Verdict.Held; i++) {
+    for (var i = 0; i < RESTARTS && LeaderTerms.check(lab.reigns()) instanceof Verdict.Held; i++) {
       for (var node : lab.nodes()) {
         node.kill();
       }
@@ -232,14 +217,6 @@ public final class SabotageRun {
     for (var node : lab.nodes()) {
       node.launch();
     }
-    lab.await(Condition.led(), LEADER_MAX);
-  }
-
-  private static List<Reign> reigns(Lab lab) throws IOException {
-    List<Reign> reigns = new ArrayList<>();
-    for (var node : lab.managers()) {
-      reigns.addAll(LeaderTerms.of(node.name(), node.logFrom(0).lines().toList()));
-    }
-    return reigns;
+    lab.leader(LEADER_MAX);
   }
 }

@@ -56,13 +56,14 @@ enum Mutation {
   A_RESTARTS_BACKOFF_NEVER_GROWS(RestartPlanner.class, each(Mutation::forgettingTheRow)),
 
   A_TASK_IS_TAKEN_FOR_RUNNING_BEFORE_IT_IS_HEALTHY(
-      RestartPlanner.class, real -> (state, dirty, now) -> impatient(real, state, dirty, now)),
+      RestartPlanner.class, adding(Mutation::impatient)),
 
   ONE_GENERIC_RESOURCE_IS_GIVEN_TO_ALL(SchedulePlanner.class, each(Mutation::withTheFirstGpu)),
 
   SCALING_DOWN_STOPS_NOTHING(ReconcilePlanner.class, without(Mutation::removes)),
 
-  SCALING_UP_MAKES_ONE_TASK_TWICE(ReconcilePlanner.class, Mutation::creatingTwice),
+  SCALING_UP_MAKES_ONE_TASK_TWICE(
+      ReconcilePlanner.class, adding((_, _, changes) -> creatingTwice(changes))),
 
   A_TASK_GOES_TO_ANY_NODE_WHETHER_IT_HAS_ROOM_OR_NOT(
       SchedulePlanner.class, real -> (state, dirty, now) -> toFirstNode(real, state, dirty, now)),
@@ -137,18 +138,15 @@ enum Mutation {
   AN_EARLIER_RUN_IS_NEVER_STOPPED(ReconcilePlanner.class, without(Mutation::stops)),
 
   A_MOVED_TASK_IS_STOPPED_BEFORE_ITS_SUCCESSOR_RUNS(
-      RearrangePlanner.class, Mutation::stoppingWhatIsMoved),
+      RearrangePlanner.class, adding((_, _, changes) -> stoppingWhatIsMoved(changes))),
 
   A_MOVE_THAT_FAILS_IS_NEVER_GIVEN_UP(RearrangePlanner.class, without(Mutation::stops)),
 
-  AN_EPHEMERAL_NODE_IS_REMOVED_WHILE_IT_IS_THERE(
-      ReapPlanner.class, real -> (state, dirty, now) -> removing(real, state, dirty, now)),
+  AN_EPHEMERAL_NODE_IS_REMOVED_WHILE_IT_IS_THERE(ReapPlanner.class, adding(Mutation::removing)),
 
-  A_RUNNING_TASK_IS_REAPED(
-      ReapPlanner.class, real -> (state, dirty, now) -> reapingStopped(real, state, dirty, now)),
+  A_RUNNING_TASK_IS_REAPED(ReapPlanner.class, adding(Mutation::reapingStopped)),
 
-  A_REVISION_IS_PRUNED_WHILE_TASKS_RUN_IT(
-      ReapPlanner.class, real -> (state, dirty, now) -> pruning(real, state, dirty, now));
+  A_REVISION_IS_PRUNED_WHILE_TASKS_RUN_IT(ReapPlanner.class, adding(Mutation::pruning));
 
   private final Class<? extends Planner> spoiled;
 
@@ -213,9 +211,7 @@ enum Mutation {
         : change;
   }
 
-  private static Plan impatient(Planner real, ClusterState state, Dirty dirty, Instant now) {
-    var plan = real.plan(state, dirty, now);
-    var changes = new ArrayList<>(plan.changes());
+  private static void impatient(ClusterState state, Dirty dirty, List<Change> changes) {
     for (var id : dirty.tasks()) {
       var task = state.task(id);
       if (task != null && task.getStatus().getState() == TaskState.TASK_STATE_STARTING) {
@@ -224,7 +220,6 @@ enum Mutation {
                 task, task.getStatus().toBuilder().setState(TaskState.TASK_STATE_RUNNING).build()));
       }
     }
-    return new Plan(changes, plan.wakes());
   }
 
   private static Change withTheFirstGpu(Change change) {
@@ -257,22 +252,17 @@ enum Mutation {
     return passed;
   }
 
-  private static Planner creatingTwice(Planner real) {
-    return (state, dirty, now) -> {
-      var plan = real.plan(state, dirty, now);
-      var changes = new ArrayList<>(plan.changes());
-      plan.changes().stream()
-          .filter(Change::hasCreate)
-          .findFirst()
-          .ifPresent(
-              change -> {
-                var task = change.getCreate().getTask();
-                // An id that no leader gives to another task.
-                var id = new IdSource(new SplittableRandom(task.getId().hashCode())).next();
-                changes.add(ChangeSets.create(task.toBuilder().setId(id).build()));
-              });
-      return new Plan(changes, plan.wakes());
-    };
+  private static void creatingTwice(List<Change> changes) {
+    List.copyOf(changes).stream()
+        .filter(Change::hasCreate)
+        .findFirst()
+        .ifPresent(
+            change -> {
+              var task = change.getCreate().getTask();
+              // An id that no leader gives to another task.
+              var id = new IdSource(new SplittableRandom(task.getId().hashCode())).next();
+              changes.add(ChangeSets.create(task.toBuilder().setId(id).build()));
+            });
   }
 
   private static Plan toFirstNode(Planner real, ClusterState state, Dirty dirty, Instant now) {
@@ -363,9 +353,7 @@ enum Mutation {
     return ChangeSets.update(restored.build());
   }
 
-  private static Plan reapingStopped(Planner real, ClusterState state, Dirty dirty, Instant now) {
-    var plan = real.plan(state, dirty, now);
-    var changes = new ArrayList<>(plan.changes());
+  private static void reapingStopped(ClusterState state, Dirty dirty, List<Change> changes) {
     for (var id : dirty.tasks()) {
       var task = state.task(id);
       if (task != null
@@ -374,7 +362,6 @@ enum Mutation {
         changes.add(ChangeSets.remove(Kinds.TASK, id));
       }
     }
-    return new Plan(changes, plan.wakes());
   }
 
   private static Plan forgettingWhatWasDue(
@@ -392,35 +379,25 @@ enum Mutation {
     return new Plan(changes, plan.wakes());
   }
 
-  private static Planner stoppingWhatIsMoved(Planner real) {
-    return (state, dirty, now) -> {
-      var plan = real.plan(state, dirty, now);
-      var changes = new ArrayList<>(plan.changes());
-      for (var change : plan.changes()) {
-        var moved = change.getCreate().getTask().getMovedFrom();
-        if (!moved.isEmpty()) {
-          changes.add(ChangeSets.desire(moved, TaskState.TASK_STATE_SHUTDOWN));
-        }
+  private static void stoppingWhatIsMoved(List<Change> changes) {
+    for (var change : List.copyOf(changes)) {
+      var moved = change.getCreate().getTask().getMovedFrom();
+      if (!moved.isEmpty()) {
+        changes.add(ChangeSets.desire(moved, TaskState.TASK_STATE_SHUTDOWN));
       }
-      return new Plan(changes, plan.wakes());
-    };
+    }
   }
 
-  private static Plan removing(Planner real, ClusterState state, Dirty dirty, Instant now) {
-    var plan = real.plan(state, dirty, now);
-    var changes = new ArrayList<>(plan.changes());
+  private static void removing(ClusterState state, Dirty dirty, List<Change> changes) {
     for (var id : dirty.nodes()) {
       var node = state.node(id);
       if (node != null && node.getSpec().getEphemeral() && !Lineage.isDown(node)) {
         changes.add(ChangeSets.remove(Kinds.NODE, id, node.getVersion()));
       }
     }
-    return new Plan(changes, plan.wakes());
   }
 
-  private static Plan pruning(Planner real, ClusterState state, Dirty dirty, Instant now) {
-    var plan = real.plan(state, dirty, now);
-    var changes = new ArrayList<>(plan.changes());
+  private static void pruning(ClusterState state, Dirty dirty, List<Change> changes) {
     for (var id : dirty.services()) {
       var service = state.service(id);
       var planned =
@@ -429,6 +406,20 @@ enum Mutation {
         changes.add(ChangeSets.update(service.toBuilder().clearRevisions().build()));
       }
     }
-    return new Plan(changes, plan.wakes());
+  }
+
+  /// Adds changes to those of the real planner.
+  private static UnaryOperator<Planner> adding(Addition addition) {
+    return real ->
+        (state, dirty, now) -> {
+          var plan = real.plan(state, dirty, now);
+          var changes = new ArrayList<>(plan.changes());
+          addition.add(state, dirty, changes);
+          return new Plan(changes, plan.wakes());
+        };
+  }
+
+  private interface Addition {
+    void add(ClusterState state, Dirty dirty, List<Change> changes);
   }
 }

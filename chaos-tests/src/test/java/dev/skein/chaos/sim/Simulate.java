@@ -7,9 +7,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
+import java.util.stream.LongStream;
 
 /// Runs simulated clusters on all processors: `simulate --seeds N [--from S]`. Reports its progress
 /// and speed, and how to replay each failed seed. Exits with 1 if a seed broke an invariant.
@@ -32,14 +30,14 @@ public final class Simulate {
     }
   }
 
-  public static void main(String[] args) throws InterruptedException {
+  public static void main(String[] args) {
     try (var out =
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8)) {
       System.exit(run(args, out));
     }
   }
 
-  private static int run(String[] args, PrintStream out) throws InterruptedException {
+  private static int run(String[] args, PrintStream out) {
     long seeds = 100;
     long from = 0;
     for (var i = 0; i < args.length; i += 2) {
@@ -101,21 +99,12 @@ public final class Simulate {
   }
 
   /// Runs seeds in parallel.
-  public static List<Failure> failures(long from, long count) throws InterruptedException {
-    var runs = new ArrayList<Callable<List<Failure>>>();
-    for (var seed = from; seed < from + count; seed++) {
-      var each = seed;
-      runs.add(() -> failure(each));
-    }
-    try (var workers = Executors.newFixedThreadPool(Runtime.getRuntime().availableProcessors())) {
-      var failures = new ArrayList<Failure>();
-      for (var run : workers.invokeAll(runs)) {
-        failures.addAll(run.get());
-      }
-      return failures;
-    } catch (ExecutionException bug) {
-      throw new IllegalStateException(bug);
-    }
+  public static List<Failure> failures(long from, long count) {
+    return LongStream.range(from, from + count)
+        .parallel()
+        .mapToObj(Simulate::failure)
+        .flatMap(List::stream)
+        .toList();
   }
 
   private static List<Failure> failure(long seed) {

@@ -26,6 +26,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServiceDescriptor;
 import io.grpc.Status;
 import io.grpc.TlsChannelCredentials;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -234,7 +235,9 @@ final class AccessStoryTest {
   /// @param as identity whose certificate is shown; null for none
   private static ManagedChannel channel(TestNode to, @Nullable Identity as) throws Exception {
     // This tests only the client, so accept any certificate of the server.
-    var credentials = TlsChannelCredentials.newBuilder().trustManager(new TrustAll());
+    var credentials =
+        TlsChannelCredentials.newBuilder()
+            .trustManager(InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]);
     if (as != null) {
       credentials.keyManager(
           new ByteArrayInputStream(pem(certificate(as.certificate().getEncoded()))),

@@ -7,7 +7,7 @@ import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.cluster.Script;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,7 +56,7 @@ class ChaosStoryTest {
   @AfterAll
   static void stop() throws Exception {
     skein("dev", "down").ok();
-    DirectoryTree.delete(root);
+    FileTree.delete(root);
   }
 
   private static Outcome skein(String... words) throws IOException, InterruptedException {
@@ -122,7 +122,7 @@ class ChaosStoryTest {
               return submitted.code() == 0 ? Optional.of(submitted) : Optional.empty();
             });
     assertThat(judged.text())
-        .contains("of 100 points", "The node in question was " + dead)
+        .contains("of 100 points", "The affected node was " + dead)
         .containsPattern("goal +30 of 30")
         .containsPattern("diagnosis +15 of 15");
     var scores = skein("chaos", "exercise", "score", "--format", "json").ok().text();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.DataFiles;
 import dev.skein.chaos.cluster.Docker;
-import dev.skein.chaos.cluster.FileTree;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.cli.client.ApiException;
@@ -22,6 +22,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.TlsChannelCredentials;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -57,7 +58,7 @@ final class KeyRotationStoryTest {
     var key = docker.ok("swarm", "unlock-key", "-q");
     for (var manager : CLUSTER.nodes()) {
       requireSealed(manager);
-      assertThat(FileTree.containing(manager.directory(), key)).isEmpty();
+      assertThat(DataFiles.containing(manager.directory(), key)).isEmpty();
     }
     assertThat(m1.get("/swarm").toString() + m1.get("/info")).doesNotContain(key);
   }
@@ -72,7 +73,7 @@ final class KeyRotationStoryTest {
                 m1.rpc(),
                 TlsChannelCredentials.newBuilder()
                     .keyManager(keys)
-                    .trustManager(new TrustAll())
+                    .trustManager(InsecureTrustManagerFactory.INSTANCE.getTrustManagers())
                     .build())
             .build();
     try {
@@ -214,8 +215,8 @@ final class KeyRotationStoryTest {
   }
 
   private static void requireSealed(TestNode manager) throws IOException {
-    assertThat(FileTree.containing(manager.data(), "PRIVATE KEY")).isEmpty();
-    assertThat(FileTree.named(manager.data(), "wrapping")).isEmpty();
+    assertThat(DataFiles.containing(manager.data(), "PRIVATE KEY")).isEmpty();
+    assertThat(DataFiles.named(manager.data(), "wrapping")).isEmpty();
   }
 
   private static int unlock(TestNode manager, String key) throws IOException {

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.DataFiles;
 import dev.skein.chaos.cluster.Docker;
-import dev.skein.chaos.cluster.FileTree;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -116,7 +116,7 @@ final class SecretStoryTest {
     assertThat(directory.resolve("password")).hasContent(MARKER + "1");
 
     node.killAll();
-    DirectoryTree.delete(directory);
+    FileTree.delete(directory);
     node.start();
     awaitPassword("1");
     assertThat(directory.getParent()).doesNotExist();
@@ -186,13 +186,13 @@ final class SecretStoryTest {
         .forEach(
             each -> shown.append(ofProcess(each, "cmdline")).append(ofProcess(each, "environ")));
 
-    assertThat(FileTree.containing(node.directory(), "shop_key"))
+    assertThat(DataFiles.containing(node.directory(), "shop_key"))
         .as("the search reaches the journal")
         .isNotEmpty();
     for (var text : List.of(MARKER, Base64.getEncoder().encodeToString(MARKER.getBytes(UTF_8)))) {
       assertThat(shown.indexOf(text)).isNegative();
       // State, journal and logs, and containerd's database and layers.
-      assertThat(FileTree.containing(node.directory().resolve(".."), text)).isEmpty();
+      assertThat(DataFiles.containing(node.directory().resolve(".."), text)).isEmpty();
     }
   }
 

@@ -4,7 +4,7 @@ import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.FileTree;
+import dev.skein.chaos.cluster.DataFiles;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
@@ -55,23 +55,23 @@ final class StateAtRestStoryTest {
     }
     var raft = manager.data().resolve("raft");
     Await.until("a snapshot is written", SOON, () -> assertThat(snapshots()).isNotEmpty());
-    assertThat(FileTree.named(raft, "log_")).isNotEmpty();
+    assertThat(DataFiles.named(raft, "log_")).isNotEmpty();
 
     var swarm = manager.get("/swarm").getAsJsonObject("JoinTokens");
     for (var role : List.of("Worker", "Manager")) {
       var token = swarm.get(role).getAsString();
       var secret = token.substring(token.lastIndexOf('-') + 1);
-      assertThat(FileTree.containing(manager.data(), secret)).isEmpty();
+      assertThat(DataFiles.containing(manager.data(), secret)).isEmpty();
     }
     // The manager runs no task of the service, so even its worker part does not have the marker.
-    assertThat(FileTree.containing(manager.data(), MARKER)).isEmpty();
-    assertThat(FileTree.containing(raft, "hidden")).isEmpty();
+    assertThat(DataFiles.containing(manager.data(), MARKER)).isEmpty();
+    assertThat(DataFiles.containing(raft, "hidden")).isEmpty();
     // The node's own key is the only one: the authority's key never leaves the sealed state.
-    assertThat(FileTree.containing(manager.data(), "PRIVATE KEY")).containsExactly("identity.pem");
+    assertThat(DataFiles.containing(manager.data(), "PRIVATE KEY")).containsExactly("identity.pem");
   }
 
   private List<Path> snapshots() throws IOException {
-    return FileTree.named(manager.data().resolve("raft"), "snapshot").stream()
+    return DataFiles.named(manager.data().resolve("raft"), "snapshot").stream()
         .filter(file -> !file.toString().endsWith(".md5"))
         .toList();
   }
@@ -81,7 +81,7 @@ final class StateAtRestStoryTest {
   void whatANodeMustHaveInPlaintextIsForItsOwnerOnly() throws Exception {
     // The worker part keeps the specs of its own tasks, to run them without a manager. The tasks'
     // environment is in the kernel anyway.
-    assertThat(FileTree.containing(worker.data(), MARKER))
+    assertThat(DataFiles.containing(worker.data(), MARKER))
         .isNotEmpty()
         .allMatch(file -> file.startsWith("worker/"));
     for (var node : CLUSTER.nodes()) {
@@ -94,7 +94,7 @@ final class StateAtRestStoryTest {
       assertThat(permissions(manager.data().resolve(name))).as(name).isEqualTo("rw-------");
       assertThat(worker.data().resolve(name)).doesNotExist();
     }
-    for (var file : FileTree.containing(worker.data(), MARKER)) {
+    for (var file : DataFiles.containing(worker.data(), MARKER)) {
       assertThat(permissions(worker.data().resolve(file))).as(file).isEqualTo("rw-------");
     }
   }
@@ -124,10 +124,10 @@ final class StateAtRestStoryTest {
     foreign.terminate();
     manager.terminate();
     var intact = manager.directory().resolve("intact");
-    FileTree.copy(manager.data(), intact);
+    DataFiles.copy(manager.data(), intact);
     try {
       for (var damage : damages(foreign)) {
-        FileTree.copy(intact, manager.data());
+        DataFiles.copy(intact, manager.data());
         var file = damage.change().to(manager.data());
         Files.write(manager.log(), new byte[0]);
         manager.launch();
@@ -138,8 +138,8 @@ final class StateAtRestStoryTest {
             .doesNotContain("\tat ");
       }
     } finally {
-      FileTree.copy(intact, manager.data());
-      dev.skein.node.DirectoryTree.delete(intact);
+      DataFiles.copy(intact, manager.data());
+      dev.skein.worker.disk.FileTree.delete(intact);
     }
     manager.start();
     CLUSTER.awaitReady(2, 1);
@@ -173,7 +173,7 @@ final class StateAtRestStoryTest {
             "an identity that is cut off",
             data -> {
               var file = data.resolve("identity.pem");
-              FileTree.truncate(file, Files.size(file) / 2);
+              DataFiles.truncate(file, Files.size(file) / 2);
               return file;
             }),
         new Damage(
@@ -187,40 +187,40 @@ final class StateAtRestStoryTest {
         new Damage(
             "the replicated state of another cluster",
             data -> {
-              FileTree.copy(foreign.data().resolve("raft"), data.resolve("raft"));
+              DataFiles.copy(foreign.data().resolve("raft"), data.resolve("raft"));
               return data.resolve("raft");
             }),
         new Damage(
             "the replicated state is gone, as from a disk that was wiped or is not mounted",
             data -> {
-              dev.skein.node.DirectoryTree.delete(data.resolve("raft"));
+              dev.skein.worker.disk.FileTree.delete(data.resolve("raft"));
               return data.resolve("raft");
             }),
         new Damage(
             "a flipped bit in the log",
             data -> {
-              var file = FileTree.named(data.resolve("raft"), "log_").getLast();
-              FileTree.flip(file, 100);
+              var file = DataFiles.named(data.resolve("raft"), "log_").getLast();
+              DataFiles.flip(file, 100);
               return file;
             }),
         new Damage(
             "a flipped bit in the newest snapshot",
             data -> {
               var file = newestSnapshot(data);
-              FileTree.flip(file, Files.size(file) / 2);
+              DataFiles.flip(file, Files.size(file) / 2);
               return file;
             }),
         new Damage(
             "a snapshot that is cut off",
             data -> {
               var file = newestSnapshot(data);
-              FileTree.truncate(file, Files.size(file) / 2);
+              DataFiles.truncate(file, Files.size(file) / 2);
               return file;
             }));
   }
 
   private static Path newestSnapshot(Path data) throws IOException {
-    return FileTree.named(data.resolve("raft"), "snapshot").stream()
+    return DataFiles.named(data.resolve("raft"), "snapshot").stream()
         .filter(file -> !file.toString().endsWith(".md5"))
         .max(
             java.util.Comparator.comparingLong(

@@ -134,10 +134,8 @@ final class HttpConnection implements Closeable {
     InputStream body;
     if (method.equals("HEAD") || code == 204 || code == 304) {
       body = InputStream.nullInputStream();
-    } else if (chunked) {
-      body = new ChunkedInputStream(this, in);
-    } else if (length >= 0) {
-      body = new FixedInputStream(in, length);
+    } else if (chunked || length >= 0) {
+      body = new BodyInputStream(this, in, chunked ? -1 : length);
     } else {
       body = in;
       keepAlive = false;

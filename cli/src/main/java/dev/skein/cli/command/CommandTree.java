@@ -29,7 +29,7 @@ final class CommandTree {
                 "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
             new Entry(
                 "chaos",
-                "Hurt a cluster on purpose, and see what it keeps",
+                "Inject faults and check the cluster",
                 () -> CommandTree.provided("chaos")),
             new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
             new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),

@@ -34,8 +34,8 @@ final class EventsCommand {
         .flags(
             Filters.FILTER,
             Flag.string("format", "string", "Print with a template, or 'json'"),
-            Flag.string("since", "string", "Show also what happened since then"),
-            Flag.string("until", "string", "End then"),
+            Flag.string("since", "string", "Also show events since this time"),
+            Flag.string("until", "string", "Stop at this time"),
             Flag.uint(
                 "after-index",
                 "Show also what happened after this index, for example that of the last event seen"

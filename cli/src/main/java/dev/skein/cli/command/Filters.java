@@ -18,7 +18,7 @@ final class Filters {
           "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
               + " for example '{{.ID}}\\t{{.Name}}'");
   static final Flag QUIET = Flag.bool("quiet", 'q', "Print only ids");
-  static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not shorten what is printed");
+  static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not truncate the output");
 
   private Filters() {}
 

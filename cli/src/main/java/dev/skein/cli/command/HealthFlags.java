@@ -33,11 +33,11 @@ final class HealthFlags {
             HealthFlags::tcp),
         duration("health-interval", "Time between two probes", "30s"),
         duration("health-timeout", "How long a probe may take", "30s"),
-        Flag.uint("health-retries", "Failures one after the other that make a task unhealthy")
+        Flag.uint("health-retries", "Consecutive failures that make a task unhealthy")
             .byDefault("3"),
         duration("health-start-period", "How long failures after the start do not count", "0s"),
         duration("health-start-interval", "Time between two probes in the start period", "5s"),
-        Flag.bool("no-healthcheck", "Have no health check, not even the image's own"));
+        Flag.bool("no-healthcheck", "Disable health checks, also the image's own"));
   }
 
   private static Flag duration(String name, String description, String unset) {

@@ -233,10 +233,8 @@ final class ImageCommands {
         JsonElement removed =
             client.post(Query.of("/images/prune").filters(filters).toString(), null);
         printSteps(context, Json.array(removed, "ImagesDeleted"));
-        context
-            .out()
-            .println(
-                "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
+        context.println(
+            "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
       }
     }
     return ExitCode.SUCCESS;

@@ -20,7 +20,7 @@ final class Inspection {
           'f',
           "string",
           "Print with a template, for example '{{.ID}}', '{{json .Spec}}'; 'json' prints one line");
-  static final Flag PRETTY = Flag.bool("pretty", "Print for people");
+  static final Flag PRETTY = Flag.bool("pretty", "Print in a readable format");
 
   /// Fetches one object by its id or name.
   interface Fetch {

@@ -102,13 +102,13 @@ final class NodeCommands {
   static Leaf update() {
     return Leaf.of("[OPTIONS] NODE", "Change a node.")
         .flags(
-            Flag.choice("availability", "What the node may be given", "active", "pause", "drain"),
+            Flag.choice("availability", "Availability of the node", "active", "pause", "drain"),
             Flag.duration(
                     "drain-deadline",
                     "How long a drain spares services that would lose too many tasks at once; 0s"
                         + " moves all tasks at once")
                 .byDefault("10m"),
-            Flag.choice("role", "What the node is", "worker", "manager"),
+            Flag.choice("role", "Role of the node", "worker", "manager"),
             Flag.list("label-add", "list", "Add or change a label (KEY=VALUE)")
                 .reading(KeyValue::parse),
             Flag.list("label-rm", "list", "Remove a label by its key"),

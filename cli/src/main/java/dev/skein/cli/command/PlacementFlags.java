@@ -12,10 +12,7 @@ import java.util.List;
 /// resources that each task needs.
 final class PlacementFlags {
   private static final Flag GENERIC =
-      Flag.list(
-              "generic-resource",
-              "list",
-              "What a task needs of a kind that nodes have, for example gpu=1")
+      Flag.list("generic-resource", "list", "Generic resource for each task, for example gpu=1")
           .reading(PlacementFlags::generic);
   private static final String RESERVED = "TaskTemplate.Resources.Reservations";
   private static final String GENERIC_RESOURCES = "GenericResources";

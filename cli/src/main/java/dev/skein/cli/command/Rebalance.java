@@ -22,8 +22,7 @@ final class Rebalance {
   private static final Flag DRY_RUN =
       Flag.bool("dry-run", "Show what would be moved, and move nothing");
   private static final Flag MAX_MOVES =
-      Flag.of("max-moves", "uint", "Tasks that are on their way at once", Flag::readPositive)
-          .byDefault("1");
+      Flag.of("max-moves", "uint", "Tasks to move at a time", Flag::readPositive).byDefault("1");
   private static final Flag DETACH = Flag.bool("detach", 'd', "Do not wait until all are moved");
 
   private Rebalance() {}
@@ -55,7 +54,7 @@ final class Rebalance {
             DRY_RUN,
             MAX_MOVES,
             DETACH,
-            Flag.bool("stop", "Begin no further moves of what is under way"),
+            Flag.bool("stop", "Stop the current rebalance"),
             Filters.FORMAT.byDefault("table"))
         .examples(
             "skein swarm rebalance --dry-run",

@@ -19,14 +19,9 @@ final class ScheduleFlags {
       Flag.string(
           "schedule-timezone",
           "zone",
-          "Whose clock the schedule is by, for example Europe/Berlin; UTC by default");
+          "Time zone of the schedule, for example Europe/Berlin; UTC by default");
   private static final Flag CONCURRENCY =
-      Flag.choice(
-              "concurrency",
-              "What becomes of a run that is due while one goes on",
-              "forbid",
-              "allow",
-              "replace")
+      Flag.choice("concurrency", "Policy for overlapping runs", "forbid", "allow", "replace")
           .byDefault("forbid");
 
   private ScheduleFlags() {}

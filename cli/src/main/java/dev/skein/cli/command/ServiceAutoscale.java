@@ -23,7 +23,7 @@ final class ServiceAutoscale {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Have the number of a service's tasks follow what is asked of it, within bounds."
+            "Scale a service with its load, within bounds."
                 + " Without options, show how it is scaled. With --min 0 it has no tasks while"
                 + " nobody uses it; the first connections then wait until one is ready.")
         .flags(
@@ -46,14 +46,10 @@ final class ServiceAutoscale {
                 "Connections per second for each task; the mesh does not see requests inside of"
                     + " connections",
                 ServiceAutoscale::readTarget),
-            Flag.duration(
-                    "scale-down-delay",
-                    "How long fewer tasks must be enough before there are fewer")
+            Flag.duration("scale-down-delay", "Time of low load before scaling down")
                 .byDefault("5m"),
-            Flag.duration(
-                    "scale-up-delay", "How long more tasks must be needed before there are more")
-                .byDefault("0s"),
-            Flag.bool("off", "Leave the number of tasks as it is from now on"))
+            Flag.duration("scale-up-delay", "Time of high load before scaling up").byDefault("0s"),
+            Flag.bool("off", "Stop autoscaling"))
         .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples(

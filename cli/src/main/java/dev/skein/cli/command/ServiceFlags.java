@@ -1,7 +1,6 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.value.CommandWords;
-import dev.skein.cli.value.GoDuration;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.cli.value.Quantity;
@@ -17,17 +16,13 @@ final class ServiceFlags {
   private static final Flag LABEL =
       Flag.list("label", 'l', "list", "Label of the service (KEY=VALUE)").reading(KeyValue::parse);
   private static final Flag CONTAINER_LABEL =
-      Flag.list("container-label", (char) 0, "list", "Label of each task (KEY=VALUE)")
+      Flag.list("container-label", "list", "Label of each task (KEY=VALUE)")
           .reading(KeyValue::parse);
   private static final Flag CONSTRAINT =
-      Flag.list(
-          "constraint", (char) 0, "list", "Where tasks may run, for example node.labels.disk==ssd");
+      Flag.list("constraint", "list", "Where tasks may run, for example node.labels.disk==ssd");
   private static final Flag PREFERENCE =
       Flag.list(
-          "placement-pref",
-          (char) 0,
-          "pref",
-          "How tasks are spread, for example spread=node.labels.zone");
+          "placement-pref", "pref", "How tasks are spread, for example spread=node.labels.zone");
   private static final Flag PUBLISH =
       Flag.list(
               "publish",
@@ -43,7 +38,7 @@ final class ServiceFlags {
 
   static List<Flag> create() {
     List<Flag> flags = new ArrayList<>();
-    flags.add(Flag.string("name", (char) 0, "string", "Name of the service"));
+    flags.add(Flag.string("name", "string", "Name of the service"));
     flags.add(process());
     flags.add(
         Flag.choice(
@@ -58,7 +53,7 @@ final class ServiceFlags {
     flags.add(PUBLISH);
     flags.addAll(NetworkFlags.create());
     flags.add(ENV);
-    flags.add(Flag.list("env-file", (char) 0, "list", "Read environment variables from a file"));
+    flags.add(Flag.list("env-file", "list", "Read environment variables from a file"));
     flags.addAll(FileFlags.create());
     flags.add(LABEL);
     flags.add(CONTAINER_LABEL);
@@ -75,7 +70,7 @@ final class ServiceFlags {
   static List<Flag> update() {
     List<Flag> flags = new ArrayList<>();
     flags.add(Flag.of("mode", "string", "Can't be changed", ServiceFlags::refuseMode));
-    flags.add(Flag.string("image", (char) 0, "string", "Image that tasks run"));
+    flags.add(Flag.string("image", "string", "Image that tasks run"));
     flags.add(
         Flag.of("args", "command", "Arguments of the command, as one text", CommandWords::split));
     both(flags, PUBLISH, "port", "Add or change a published port", "Remove by the target port");
@@ -95,14 +90,12 @@ final class ServiceFlags {
     flags.addAll(PlacementFlags.update());
     flags.addAll(ContainerFlags.update());
     flags.addAll(common());
-    flags.add(Flag.bool("force", (char) 0, "Replace all tasks although nothing has changed"));
-    flags.add(Flag.bool("rollback", (char) 0, "Go back to the previous specification"));
+    flags.add(Flag.bool("force", "Replace all tasks although nothing has changed"));
+    flags.add(Flag.bool("rollback", "Go back to the previous specification"));
     flags.add(
-        Flag.of(
+        Flag.uint(
             "update-canary",
-            "uint",
-            "Tasks replaced before the update waits for `skein service promote`; 0 for no wait",
-            Flag::readUnsigned));
+            "Tasks replaced before the update waits for `skein service promote`; 0 for no wait"));
     flags.add(DETACH);
     flags.add(QUIET);
     return flags;
@@ -115,82 +108,53 @@ final class ServiceFlags {
   }
 
   private static Flag process() {
-    return Flag.bool("process", (char) 0, "Run a process of the host rather than a container");
+    return Flag.bool("process", "Run a process of the host rather than a container");
   }
 
   private static void both(List<Flag> flags, Flag create, String type, String add, String remove) {
     flags.add(create.named(create.name() + "-add", add));
-    flags.add(Flag.list(create.name() + "-rm", (char) 0, type, remove));
+    flags.add(Flag.list(create.name() + "-rm", type, remove));
   }
 
   private static List<Flag> common() {
     List<Flag> flags = new ArrayList<>();
     flags.add(
-        Flag.of(
-            "replicas",
-            "uint",
-            "Number of tasks; of a replicated job those that have to complete",
-            Flag::readUnsigned));
+        Flag.uint("replicas", "Number of tasks; of a replicated job those that have to complete"));
     flags.add(
-        Flag.of(
+        Flag.uint(
             "max-concurrent",
-            "uint",
-            "Tasks of a replicated job that run at the same time; by default all",
-            Flag::readUnsigned));
+            "Tasks of a replicated job that run at the same time; by default all"));
     flags.add(
-        Flag.of(
+        Flag.uint(
             "max-unavailable",
-            "uint",
-            "Tasks that updates and drains may have down at the same time; no limit by default",
-            Flag::readUnsigned));
-    flags.add(
-        Flag.of(
-            "replicas-max-per-node",
-            "uint",
-            "Most tasks on one node; 0 for any number",
-            Flag::readUnsigned));
+            "Tasks that updates and drains may have down at the same time; no limit by default"));
+    flags.add(Flag.uint("replicas-max-per-node", "Most tasks on one node; 0 for any number"));
     flags.add(
         Flag.of("entrypoint", "command", "Program with leading arguments", CommandWords::split));
-    flags.add(Flag.string("hostname", (char) 0, "string", "Host name that containers see"));
+    flags.add(Flag.string("hostname", "string", "Host name that containers see"));
     flags.add(Flag.string("user", 'u', "string", "User that tasks run as (NAME|UID[:GROUP|GID])"));
     flags.add(Flag.string("workdir", 'w', "string", "Directory that tasks start in"));
-    flags.add(Flag.string("stop-signal", (char) 0, "string", "Signal that stops a task"));
+    flags.add(Flag.string("stop-signal", "string", "Signal that stops a task"));
     flags.add(
-        Flag.of(
-                "stop-grace-period",
-                "duration",
-                "How long a task may take to stop",
-                GoDuration::parse)
-            .byDefault("10s"));
+        Flag.duration("stop-grace-period", "How long a task may take to stop").byDefault("10s"));
     flags.add(Flag.of("limit-cpu", "decimal", "Most CPUs of a task", Quantity::nanoCpus));
     flags.add(Flag.of("limit-memory", "bytes", "Most memory of a task", Quantity::bytes));
-    flags.add(Flag.of("limit-pids", "uint", "Most processes of a task", Flag::readUnsigned));
+    flags.add(Flag.uint("limit-pids", "Most processes of a task"));
     flags.add(Flag.of("reserve-cpu", "decimal", "CPUs kept for a task", Quantity::nanoCpus));
     flags.add(Flag.of("reserve-memory", "bytes", "Memory kept for a task", Quantity::bytes));
     flags.add(
         Flag.choice("restart-condition", "When a task is replaced", "none", "on-failure", "any")
             .byDefault("any"));
+    flags.add(Flag.duration("restart-delay", "Time before a replacement").byDefault("5s"));
     flags.add(
-        Flag.of("restart-delay", "duration", "Time before a replacement", GoDuration::parse)
-            .byDefault("5s"));
+        Flag.uint(
+            "restart-max-attempts", "How often a task is replaced; without limit by default"));
     flags.add(
-        Flag.of(
-            "restart-max-attempts",
-            "uint",
-            "How often a task is replaced; without limit by default",
-            Flag::readUnsigned));
+        Flag.duration(
+            "restart-window", "A task that ran this long starts the count of attempts anew"));
     flags.add(
-        Flag.of(
-            "restart-window",
-            "duration",
-            "A task that ran this long starts the count of attempts anew",
-            GoDuration::parse));
-    flags.add(
-        Flag.of(
-            "restart-backoff",
-            "duration",
-            "Double the delay with every restart in a row, up to this",
-            GoDuration::parse));
+        Flag.duration(
+            "restart-backoff", "Double the delay with every restart in a row, up to this"));
     flags.addAll(HealthFlags.flags());
     flags.addAll(rollout("update", "pause", "continue", "rollback"));
     flags.addAll(rollout("rollback", "pause", "continue"));
@@ -199,20 +163,13 @@ final class ServiceFlags {
 
   private static List<Flag> rollout(String which, String... actions) {
     return List.of(
-        Flag.of(
-                which + "-parallelism",
-                "uint",
-                "Tasks replaced at the same time; 0 for all",
-                Flag::readUnsigned)
+        Flag.uint(which + "-parallelism", "Tasks replaced at the same time; 0 for all")
             .byDefault("1"),
-        Flag.of(which + "-delay", "duration", "Time between two replacements", GoDuration::parse)
-            .byDefault("0s"),
-        Flag.of(
+        Flag.duration(which + "-delay", "Time between two replacements").byDefault("0s"),
+        Flag.duration(
                 which + "-monitor",
-                "duration",
                 "How long a new task is watched; attached commands wait as long, but 1 s for"
-                    + " process services that name none",
-                GoDuration::parse)
+                    + " process services that name none")
             .byDefault("5s"),
         Flag.choice(which + "-failure-action", "What follows a failure", actions)
             .byDefault(which.equals("update") ? "pause; rollback with a health check" : "pause"),
@@ -224,11 +181,8 @@ final class ServiceFlags {
             .byDefault("0"),
         Flag.choice(which + "-order", "Which of two tasks goes first", "start-first", "stop-first")
             .byDefault("stop-first"),
-        Flag.of(
-                which + "-progress-deadline",
-                "duration",
-                "Time until a new task must run, or it has failed",
-                GoDuration::parse)
+        Flag.duration(
+                which + "-progress-deadline", "Time until a new task must run, or it has failed")
             .byDefault("10m"));
   }
 }

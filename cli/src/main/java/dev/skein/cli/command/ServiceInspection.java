@@ -29,17 +29,14 @@ final class ServiceInspection {
         .examples(
             "skein service inspect --pretty web",
             "skein service inspect --format '{{.Spec.Mode.Replicated.Replicas}}' web")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                return Inspection.run(
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
                     context,
                     arguments,
                     "service",
                     name -> fetch(client, name, arguments.is("pretty")),
-                    ServiceInspection::pretty);
-              }
-            });
+                    ServiceInspection::pretty));
   }
 
   /// The readable text shows effective values, including defaults, and names instead of ids.

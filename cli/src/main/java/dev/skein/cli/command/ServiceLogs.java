@@ -28,7 +28,7 @@ final class ServiceLogs {
             "[OPTIONS] SERVICE|TASK",
             "Show what the tasks of a service, or one task, have printed.")
         .flags(
-            Flag.bool("follow", 'f', "Go on with what they print from now on"),
+            Flag.bool("follow", 'f', "Follow the output"),
             Flag.string("since", "string", "Show lines since then, for example 42m"),
             Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
             Flag.bool("timestamps", 't', "Print when each line was written"),

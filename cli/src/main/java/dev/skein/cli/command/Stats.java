@@ -24,7 +24,7 @@ final class Stats {
   private static final String UNKNOWN = "--";
 
   private static final Flag NO_STREAM =
-      Flag.bool("no-stream", (char) 0, "Print once and end, as without a terminal");
+      Flag.bool("no-stream", "Print once and end, as without a terminal");
 
   private static final String TASKS =
       "{{.Name}}\t{{.Node}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.BlockIO}}\t{{.PIDs}}";

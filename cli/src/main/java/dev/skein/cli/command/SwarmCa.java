@@ -24,9 +24,9 @@ final class SwarmCa {
             "[OPTIONS]",
             "Show the swarm's root certificate, or replace it and every node's certificate.")
         .flags(
-            Flag.bool("rotate", (char) 0, "Make a new root; the join tokens change with it"),
+            Flag.bool("rotate", "Make a new root; the join tokens change with it"),
             SwarmCommands.CERT_EXPIRY,
-            Flag.bool("wait", (char) 0, "Wait for a rotation that is under way"),
+            Flag.bool("wait", "Wait for a rotation that is under way"),
             Flag.bool("detach", 'd', "Do not wait for the rotation"),
             ServiceFlags.QUIET)
         .examples("skein swarm ca", "skein swarm ca --rotate")

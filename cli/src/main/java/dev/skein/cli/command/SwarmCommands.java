@@ -42,7 +42,7 @@ final class SwarmCommands {
       Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
           .byDefault("4789");
   private static final Flag AVAILABILITY =
-      Flag.choice("availability", "What the node may be given", "active", "pause", "drain")
+      Flag.choice("availability", "Availability of the node", "active", "pause", "drain")
           .byDefault("active");
   static final Flag CERT_EXPIRY =
       Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
@@ -54,10 +54,9 @@ final class SwarmCommands {
       Flag.uint("snapshot-interval", "Log entries between Raft snapshots");
 
   private static final Flag AUTO_REBALANCE =
-      Flag.bool("auto-rebalance", "Spread tasks anew by itself when a node has joined or returned");
+      Flag.bool("auto-rebalance", "Rebalance when a node joins or returns");
   static final Flag EPHEMERAL =
-      Flag.bool(
-          "ephemeral", "Remove this worker by itself when it has been down for --ephemeral-after");
+      Flag.bool("ephemeral", "Remove this worker once it is down for --ephemeral-after");
   static final Flag EPHEMERAL_AFTER =
       Flag.duration("ephemeral-after", "How long an ephemeral worker is down before it is removed")
           .byDefault("10m");
@@ -303,14 +302,12 @@ final class SwarmCommands {
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --auto-rebalance")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                change(client, query -> {}, spec -> applySettings(spec, arguments));
-                context.println("Swarm updated.");
-                if (arguments.is("autolock")) {
-                  SwarmLock.printKey(context, client, false);
-                }
+        .calls(
+            (context, arguments, client) -> {
+              change(client, query -> {}, spec -> applySettings(spec, arguments));
+              context.println("Swarm updated.");
+              if (arguments.is("autolock")) {
+                SwarmLock.printKey(context, client, false);
               }
               return ExitCode.SUCCESS;
             });

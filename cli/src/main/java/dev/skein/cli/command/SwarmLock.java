@@ -11,7 +11,7 @@ import java.io.IOException;
 /// `skein swarm unlock` and `unlock-key`
 final class SwarmLock {
   static final Flag AUTOLOCK =
-      Flag.bool("autolock", (char) 0, "Require an unlock key to start a stopped manager");
+      Flag.bool("autolock", "Require an unlock key to start a stopped manager");
 
   private static final int LINE_MAX = 1024;
 
@@ -60,10 +60,7 @@ final class SwarmLock {
   static Leaf unlockKey() {
     return Leaf.of("[OPTIONS]", "Show or change the key that unlocks managers.")
         .flags(
-            Flag.bool(
-                "rotate",
-                (char) 0,
-                "Make a new key; managers that are down still need the old one"),
+            Flag.bool("rotate", "Make a new key; managers that are down still need the old one"),
             Flag.bool("quiet", 'q', "Print only the key"))
         .examples("skein swarm unlock-key -q", "skein swarm unlock-key --rotate")
         .calls(SwarmLock::runUnlockKey);

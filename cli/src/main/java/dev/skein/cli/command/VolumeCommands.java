@@ -63,7 +63,7 @@ final class VolumeCommands {
               for (KeyValue option : arguments.all("opt", KeyValue.class)) {
                 Json.make(volume, "DriverOpts").addProperty(option.key(), option.value());
               }
-              context.out().println(Json.text(client.post("/volumes/create", volume), "Name"));
+              context.println(Json.text(client.post("/volumes/create", volume), "Name"));
               return ExitCode.SUCCESS;
             });
   }
@@ -152,7 +152,7 @@ final class VolumeCommands {
                     arguments.positional(),
                     name -> {
                       client.delete(Query.of("/volumes", name).with("force", force).toString());
-                      context.out().println(name);
+                      context.println(name);
                     });
               }
             });
@@ -185,15 +185,12 @@ final class VolumeCommands {
       JsonElement pruned =
           client.post(Query.of("/volumes/prune").filters(filters).toString(), null);
       if (!Json.array(pruned, "VolumesDeleted").isEmpty()) {
-        context.out().println("Deleted Volumes:");
-        Json.array(pruned, "VolumesDeleted")
-            .forEach(name -> context.out().println(name.getAsString()));
+        context.println("Deleted Volumes:");
+        Json.array(pruned, "VolumesDeleted").forEach(name -> context.println(name.getAsString()));
         context.out().println();
       }
-      context
-          .out()
-          .println(
-              "Total reclaimed space: " + Human.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
+      context.println(
+          "Total reclaimed space: " + Human.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
     }
     return ExitCode.SUCCESS;
   }

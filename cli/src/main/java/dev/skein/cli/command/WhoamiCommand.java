@@ -27,15 +27,15 @@ final class WhoamiCommand {
   ///
   /// @param quietMs how long connections may stay without a request, in milliseconds
   /// @param busyMs how long requests in flight may then take, in milliseconds
-  private record Goodbye(long quietMs, long busyMs) {
+  private record DrainTimes(long quietMs, long busyMs) {
     /// For a task with this stop grace period, in milliseconds.
-    static Goodbye within(long graceMs) {
-      return new Goodbye(graceMs * 7 / 10, graceMs * 2 / 10);
+    static DrainTimes within(long graceMs) {
+      return new DrainTimes(graceMs * 7 / 10, graceMs * 2 / 10);
     }
 
     /// Waits only for requests in flight.
-    static Goodbye soon(long graceMs) {
-      return new Goodbye(0, graceMs * 9 / 10);
+    static DrainTimes soon(long graceMs) {
+      return new DrainTimes(0, graceMs * 9 / 10);
     }
   }
 
@@ -70,7 +70,7 @@ final class WhoamiCommand {
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     AtomicInteger code = new AtomicInteger(ExitCode.SUCCESS);
-    CompletableFuture<Goodbye> asked = new CompletableFuture<>();
+    CompletableFuture<DrainTimes> asked = new CompletableFuture<>();
     String grace = context.environment().get("SKEIN_STOP_GRACE_MS");
     long endMs = grace == null ? END_MS : Long.parseLong(grace);
     context.interrupts().arm(TimeUnit.MILLISECONDS.toNanos(endMs));
@@ -83,7 +83,7 @@ final class WhoamiCommand {
             context::nanoTime,
             status -> {
               code.set(status);
-              asked.complete(Goodbye.soon(endMs));
+              asked.complete(DrainTimes.soon(endMs));
             })) {
       Long unhealthy = arguments.get("unhealthy-for", Long.class);
       if (unhealthy != null) {
@@ -98,7 +98,8 @@ final class WhoamiCommand {
               .start(
                   () -> {
                     if (context.interrupts().await(FOREVER_NANOS)) {
-                      asked.complete(grace == null ? Goodbye.soon(endMs) : Goodbye.within(endMs));
+                      asked.complete(
+                          grace == null ? DrainTimes.soon(endMs) : DrainTimes.within(endMs));
                     }
                   });
       Thread drain =
@@ -114,10 +115,10 @@ final class WhoamiCommand {
     return code.get();
   }
 
-  private static void drainWhenAsked(CompletableFuture<Goodbye> asked, WhoamiServer server) {
-    Goodbye goodbye = asked.join();
+  private static void drainWhenAsked(CompletableFuture<DrainTimes> asked, WhoamiServer server) {
+    DrainTimes times = asked.join();
     try {
-      server.drain(goodbye.quietMs, goodbye.busyMs);
+      server.drain(times.quietMs, times.busyMs);
     } catch (InterruptedException | IOException e) {
       Thread.currentThread().interrupt();
     }

@@ -4,8 +4,8 @@ import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.model.Defaults;
 import dev.skein.node.DaemonProcess;
-import dev.skein.node.DirectoryTree;
 import dev.skein.node.TaskLeftovers;
+import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
@@ -199,7 +199,7 @@ public record DevNode(String name, String address, Path directory) {
     if (isIsolated()) {
       isolation().remove(this);
     }
-    DirectoryTree.delete(directory);
+    FileTree.delete(directory);
   }
 
   /// Its state as shown by `dev ps`.

@@ -18,6 +18,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -58,7 +59,7 @@ public final class Train {
           "node inspect --pretty n1",
           "node ps",
           "node promote n1",
-          "node demote n1",
+          "node demote --detach n1",
           "node update --availability drain --label-add a=b n1",
           "node rm --force n1",
           "service ls",
@@ -94,7 +95,7 @@ public final class Train {
   public static void main(String[] args) throws IOException {
     Path directory = Files.createTempDirectory("skein-train");
     Path socket = directory.resolve("s");
-    int failures = 0;
+    List<String> failed = new ArrayList<>();
     try (CannedDaemon daemon = new CannedDaemon(socket, Train::answer);
         PrintStream sink =
             new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
@@ -102,15 +103,18 @@ public final class Train {
         CommandContext context =
             Main.context(sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), new NoInterrupts());
         int code = new Program(context).run(List.of(command.split(" ", -1)));
-        failures += code == 0 ? 0 : 1;
+        if (code != 0) {
+          failed.add(command);
+        }
       }
     } finally {
       Files.deleteIfExists(directory);
     }
     answerOnce();
     // Two commands are wrong on purpose, to train their messages too.
-    if (failures != 2) {
-      throw new IllegalStateException(failures + " commands failed in training, not 2");
+    if (failed.size() != 2) {
+      throw new IllegalStateException(
+          "two commands should fail in training, but these did: " + failed);
     }
   }
 

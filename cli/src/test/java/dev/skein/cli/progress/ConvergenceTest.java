@@ -18,28 +18,21 @@ class ConvergenceTest {
   @Test
   void aServiceHasConvergedOnceItsTasksRanForTheMonitorPeriod() {
     JsonObject service = service(2, "");
-    assertThat(look(service, 0, task(1, "running", "running", "")).outcome()).isNull();
-    Look whole =
-        look(service, SECOND, task(1, "running", "running", ""), task(2, "running", "running", ""));
+    assertThat(look(service, 0, running(1)).outcome()).isNull();
+    Look whole = look(service, SECOND, running(1), running(2));
     assertThat(whole.stableInNanos()).isEqualTo(5 * SECOND);
     assertThat(whole.outcome()).isNull();
-    Look later =
-        look(
-            service,
-            6 * SECOND,
-            task(1, "running", "running", ""),
-            task(2, "running", "running", ""));
+    Look later = look(service, 6 * SECOND, running(1), running(2));
     assertThat(later.outcome()).isEqualTo(new Outcome(null));
   }
 
   @Test
   void aTaskThatFailsMeanwhileStartsThePeriodAnew() {
     JsonObject service = service(1, "");
-    look(service, 0, task(1, "running", "running", ""));
+    look(service, 0, running(1));
     assertThat(look(service, SECOND, task(1, "starting", "running", "")).stableInNanos())
         .isNegative();
-    assertThat(look(service, 5 * SECOND, task(1, "running", "running", "")).stableInNanos())
-        .isEqualTo(5 * SECOND);
+    assertThat(look(service, 5 * SECOND, running(1)).stableInNanos()).isEqualTo(5 * SECOND);
   }
 
   @Test
@@ -74,7 +67,7 @@ class ConvergenceTest {
   @Test
   void aTaskOnANodeThatIsDownDoesNotCount() {
     JsonArray tasks = new JsonArray();
-    tasks.add(task(1, "running", "running", ""));
+    tasks.add(running(1));
     Look look = convergence.look(service(1, ""), tasks, Set.of("n1"), null, 0);
     assertThat(look.running()).isZero();
     assertThat(look.slots().getFirst().problem()).isEqualTo("its node is down");
@@ -94,11 +87,11 @@ class ConvergenceTest {
     JsonObject two = counts(2, 0, false);
     // Right after it is created, or an update of it begins, no task is up to date.
     assertThat(convergence.look(service, tasks, Set.of(), two, 0).outcome()).isNull();
-    tasks.add(task(0, "running", "running", ""));
+    tasks.add(running(0));
     Look half = convergence.look(service, tasks, Set.of(), two, 9 * SECOND);
     assertThat(half.outcome()).isNull();
     assertThat(half.stableInNanos()).isNegative();
-    JsonObject other = task(0, "running", "running", "");
+    JsonObject other = running(0);
     other.addProperty("NodeID", "n2");
     tasks.add(other);
     assertThat(convergence.look(service, tasks, Set.of(), two, 10 * SECOND).stableInNanos())
@@ -138,16 +131,14 @@ class ConvergenceTest {
     assertThat(look(status("rollback_paused"), 0).outcome())
         .isEqualTo(new Outcome("service rollback paused: why"));
     assertThat(look(status("rollback_started"), 0).rollback()).isTrue();
-    look(status("rollback_completed"), 0, task(1, "running", "running", ""));
-    assertThat(
-            look(status("rollback_completed"), 5 * SECOND, task(1, "running", "running", ""))
-                .outcome())
+    look(status("rollback_completed"), 0, running(1));
+    assertThat(look(status("rollback_completed"), 5 * SECOND, running(1)).outcome())
         .isEqualTo(new Outcome("service rolled back: why"));
   }
 
   @Test
   void aRollbackWhoseTasksAllRunIsNotOverBeforeItIsNotedAsComplete() {
-    JsonObject running = task(1, "running", "running", "");
+    JsonObject running = running(1);
     look(status("rollback_started"), 0, running);
     assertThat(look(status("rollback_started"), 9 * SECOND, running).outcome()).isNull();
     assertThat(look(status("rollback_completed"), 9 * SECOND, running).outcome())
@@ -208,9 +199,7 @@ class ConvergenceTest {
 
   @Test
   void aServiceWhoseTasksHaveEndedForGoodIsNotWaitedFor() {
-    Look look =
-        look(
-            service(2, ""), 0, task(1, "failed", "running", ""), task(2, "running", "running", ""));
+    Look look = look(service(2, ""), 0, task(1, "failed", "running", ""), running(2));
     assertThat(look.mayBeSettled()).isTrue();
     assertThat(Convergence.settled(look, explanation(false, "failed"))).isNull();
     assertThat(Convergence.settled(look, explanation(true, "failed")))
@@ -236,7 +225,7 @@ class ConvergenceTest {
   void aRollbackThatWasAskedForIsASuccess() {
     Convergence asked = new Convergence(true);
     JsonArray tasks = new JsonArray();
-    tasks.add(task(1, "running", "running", ""));
+    tasks.add(running(1));
     asked.look(status("rollback_completed"), tasks, Set.of(), null, 0);
     assertThat(
             asked.look(status("rollback_completed"), tasks, Set.of(), null, 5 * SECOND).outcome())
@@ -319,5 +308,9 @@ class ConvergenceTest {
     assertThat(lookAt(0, job, counts(1, 1, true), next).outcome())
         .isEqualTo(
             new Outcome("the schedule has begun the next run before this one was seen to end"));
+  }
+
+  private static JsonObject running(int slot) {
+    return task(slot, "running", "running", "");
   }
 }

@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
 /// Validates task templates.
 final class TaskSpecRules {
   /// Placeholder image for host processes.
-  static final String PROCESS_IMAGE = "skein/process";
+  static final String PROCESS_IMAGE = Defaults.PROCESS_IMAGE;
 
   /// Linux signals by name or number, as the worker's `Signal` parses them.
   private static final Pattern SIGNAL =

@@ -207,11 +207,9 @@ public final class ServiceExplanation {
   }
 
   private PlacementReasons reasons() {
-    var known = reasons;
-    if (known == null) {
-      known = new PlacementReasons(state);
-      reasons = known;
+    if (reasons == null) {
+      reasons = new PlacementReasons(state);
     }
-    return known;
+    return reasons;
   }
 }

@@ -41,7 +41,7 @@ import java.util.function.Function;
 /// | the service's labels, replicas, update and rollback configuration | no |
 public final class TaskContent {
   /// The runtime of tasks that are host processes.
-  public static final String PROCESS = "process";
+  public static final String PROCESS = Defaults.PROCESS_RUNTIME;
 
   /// The default runtime.
   public static final String CONTAINER = "container";

@@ -1,7 +1,6 @@
 package dev.skein.state.ratis;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,6 +8,8 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,26 +42,11 @@ final class TestCertificates {
   private RaftTls tls(String name, boolean known) {
     try {
       Path file = directory.resolve(name + ".p12");
-      List<String> command =
-          List.of(
-              Path.of(System.getProperty("java.home"), "bin", "keytool").toString(),
-              "-genkeypair",
-              "-alias",
-              "node",
-              "-keyalg",
-              "EC",
-              "-groupname",
-              "secp256r1",
-              "-dname",
-              "CN=" + name,
-              "-validity",
-              "2",
-              "-storetype",
-              "PKCS12",
-              "-keystore",
-              file.toString(),
-              "-storepass",
-              new String(PASSWORD));
+      var command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/keytool"));
+      Collections.addAll(
+          command, "-genkeypair -alias node -keyalg EC -groupname secp256r1".split(" "));
+      Collections.addAll(command, "-dname", "CN=" + name, "-keystore", file.toString());
+      Collections.addAll(command, "-storepass", new String(PASSWORD));
       Process keytool =
           new ProcessBuilder(command)
               .redirectErrorStream(true)
@@ -69,10 +55,7 @@ final class TestCertificates {
       if (!keytool.waitFor(60, TimeUnit.SECONDS) || keytool.exitValue() != 0) {
         throw new AssertionError(Files.readString(directory.resolve("keytool.log")));
       }
-      KeyStore store = KeyStore.getInstance("PKCS12");
-      try (InputStream in = Files.newInputStream(file)) {
-        store.load(in, PASSWORD);
-      }
+      KeyStore store = KeyStore.getInstance(file.toFile(), PASSWORD);
       if (known) {
         trusted.add((X509Certificate) store.getCertificate("node"));
       }

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.disk.SetAside;
 import dev.skein.worker.runtime.ContainerOptions;
@@ -55,7 +56,7 @@ import org.slf4j.LoggerFactory;
 public final class ProcessRuntime implements TaskRuntime {
 
   /// The runtime's name in task templates.
-  public static final String NAME = "process";
+  public static final String NAME = Defaults.PROCESS_RUNTIME;
 
   /// Variables that mark a command joined to a task: the task, and the daemon.
   private static final String JOINED_TO = "SKEIN_PROBE";

@@ -5,13 +5,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// The live timeline on a terminal: a track for each fault, and the cluster's state. Pure.
-final class Picture {
+final class LiveTimeline {
 
   private static final int LABEL_COLUMNS = 30;
   private static final int TRACKS_MAX = 12;
   private static final long SHOWN_MILLIS = 60_000;
 
-  private Picture() {}
+  private LiveTimeline() {}
 
   /// @param now milliseconds since the start of the run
   /// @param missing what the services lack; empty if nothing

@@ -3,17 +3,21 @@ package dev.skein.cli.client;
 import java.io.IOException;
 import java.io.InputStream;
 
-/// Reads a body in chunked transfer coding (RFC 9112, section 7.1) and drops trailers.
-final class ChunkedInputStream extends InputStream {
+/// Reads a body and no further, so that the connection can be reused. Drops the trailers of a
+/// chunked body (RFC 9112, section 7.1).
+final class BodyInputStream extends InputStream {
   private final HttpConnection connection;
   private final InputStream in;
   private long left;
   private boolean first = true;
-  private boolean ended;
+  private boolean lastChunk;
 
-  ChunkedInputStream(HttpConnection connection, InputStream in) {
+  /// @param length in bytes; negative for a chunked body
+  BodyInputStream(HttpConnection connection, InputStream in, long length) {
     this.connection = connection;
     this.in = in;
+    left = Math.max(0, length);
+    lastChunk = length >= 0;
   }
 
   @Override
@@ -39,7 +43,7 @@ final class ChunkedInputStream extends InputStream {
   }
 
   private boolean nextChunk() throws IOException {
-    if (ended) {
+    if (lastChunk) {
       return false;
     }
     if (!first) {
@@ -50,7 +54,7 @@ final class ChunkedInputStream extends InputStream {
     int extension = size.indexOf(';');
     left = HttpConnection.parse((extension < 0 ? size : size.substring(0, extension)).strip(), 16);
     if (left == 0) {
-      ended = true;
+      lastChunk = true;
       for (int trailers = 0; !connection.readLine().isEmpty(); trailers++) {
         if (trailers >= HttpConnection.HEADERS_MAX) {
           throw new IOException(

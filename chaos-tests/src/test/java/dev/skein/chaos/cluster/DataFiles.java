@@ -1,6 +1,6 @@
 package dev.skein.chaos.cluster;
 
-import dev.skein.node.DirectoryTree;
+import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileVisitResult;
@@ -15,13 +15,13 @@ import java.util.Comparator;
 import java.util.List;
 
 /// Searches and damages a daemon's files, like a thief or a failing disk.
-public final class FileTree {
+public final class DataFiles {
 
-  private FileTree() {}
+  private DataFiles() {}
 
   /// Replaces `to` with a copy of `from`.
   public static void copy(Path from, Path to) throws IOException {
-    DirectoryTree.delete(to);
+    FileTree.delete(to);
     try (var files = Files.walk(from)) {
       for (var file : (Iterable<Path>) files::iterator) {
         Files.copy(file, to.resolve(from.relativize(file)), StandardCopyOption.COPY_ATTRIBUTES);

@@ -6,6 +6,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// A task's reference to one version of a secret or config.
 ///
@@ -39,6 +41,17 @@ public record FileReference(boolean secret, String id, String name, FileTarget f
       }
     }
     return changed.build();
+  }
+
+  /// Whether the specs differ, and only in the versions of their secrets and configs.
+  public static boolean isRotation(TaskSpec before, TaskSpec after) {
+    var versions =
+        Stream.concat(of(before).stream(), of(after).stream())
+            .map(FileReference::id)
+            .collect(Collectors.toSet());
+    return !versions.isEmpty()
+        && !before.equals(after)
+        && redirect(before, versions, "").equals(redirect(after, versions, ""));
   }
 
   /// The file's absolute path in a container.

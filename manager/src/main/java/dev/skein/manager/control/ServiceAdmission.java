@@ -14,6 +14,7 @@ import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.plan.Updates;
 import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
+import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -274,12 +275,17 @@ final class ServiceAdmission {
   }
 
   /// Applies a user's update. A paused update resumes. A change without a new revision, made during
-  /// an update, belongs to that update: a rollback undoes both.
+  /// an update, belongs to that update: a rollback undoes both. So does any change during a
+  /// rotation: a stack is deployed file by file, then service by service.
   private static Service updated(
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var updated = replaced(service, spec, now);
     var sameRevision = updated.getSpecVersion() == service.getSpecVersion();
-    if (!(sameRevision && service.hasPreviousSpec() && isUnderWay(state, service))) {
+    var belongs =
+        sameRevision
+            || FileReference.isRotation(
+                service.getPreviousSpec().getTaskTemplate(), service.getSpec().getTaskTemplate());
+    if (!(belongs && service.hasPreviousSpec() && isUnderWay(state, service))) {
       updated.setPreviousSpec(service.getSpec()).setPreviousSpecVersion(service.getSpecVersion());
     }
     var watched =

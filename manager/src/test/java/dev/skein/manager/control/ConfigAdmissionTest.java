@@ -18,6 +18,7 @@ import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.ReplicatedJob;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
@@ -77,6 +78,24 @@ final class ConfigAdmissionTest {
         admit(new Mutation.RemoveService(RemoveServiceRequest.newBuilder().setRef("web").build())));
     commit(remove());
     assertThat(versions()).isEmpty();
+  }
+
+  @Test
+  void aRollbackUndoesARotationTogetherWithTheChangesMadeDuringIt() throws Rejection {
+    commit(create(using("motd")));
+    commit(List.of(ChangeSets.create(Specs.task("t1", "s1", 1, "", TaskState.TASK_STATE_PENDING))));
+    rotate("v2", "two");
+    rotate("v3", "three");
+    var changed = Lookup.service(store.state(), "web").getSpec().toBuilder();
+    changed.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("A=b");
+    commit(
+        admit(
+            new Mutation.UpdateService(
+                UpdateServiceRequest.newBuilder().setRef("web").setSpec(changed).build(), NOW)));
+
+    assertThat(Lookup.service(store.state(), "web").getPreviousSpec())
+        .isEqualTo(using("motd").build());
+    assertThat(versions()).containsExactly("v1", "v3");
   }
 
   @Test

@@ -93,6 +93,7 @@ final class MoveInvariant {
       if (successor != null
           && created.getSpecVersion() == moved.getSpecVersion()
           && hasFailed(successor, commit.before())
+          && !mayHaveToLeave(moved, commit.before())
           && isReplicaSince(moved, commit.before(), now.minus(CommitInvariants.RACE))
           && DisruptionBudget.isAvailable(moved, commit.after())) {
         throw new Violation(

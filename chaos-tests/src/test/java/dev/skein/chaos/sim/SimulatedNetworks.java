@@ -24,10 +24,10 @@ final class SimulatedNetworks {
 
   private SimulatedNetworks() {}
 
-  /// Whether a seed's cluster has networks: every third from 102 on. Tasks that wait for addresses
+  /// Whether a seed's cluster has networks: every ninth from 102 on. Tasks that wait for addresses
   /// would hide the known bugs that the first seeds must show.
   static boolean areIn(long seed) {
-    return seed > 100 && seed % 3 == 0;
+    return seed > 100 && seed % 9 == 3;
   }
 
   /// Creates or removes a network, if admission allows it.

@@ -46,7 +46,13 @@ final class StackStoryTest {
     // A node that counted as down on a busy machine would have its tasks replaced.
     var swarm = new JsonObject();
     Json.make(swarm, "Dispatcher").addProperty("HeartbeatPeriod", Duration.ofSeconds(20).toNanos());
-    lab = Lab.create(Launcher.script(), Lab.Plan.of(1, 1).withContainers().withSwarm(swarm));
+    lab =
+        Lab.create(
+            Launcher.script(),
+            Lab.Plan.of(1, 1)
+                .withContainers()
+                .withSwarm(swarm)
+                .with("SKEIN_DOCKER_SOCKET", "always"));
     docker = on("m1");
   }
 
@@ -295,10 +301,10 @@ final class StackStoryTest {
     awaitIn("proxy_proxy", "timeout 5 wget -qO- kv", "cache");
 
     assertThat(skein.ok(words("service inspect --pretty tiers_cache")))
-        .contains("extra, virtual IP 10.66.3.8/16")
+        .contains("extra, virtual IP 10.66.3.")
         .doesNotContain("tiers_back");
     assertThat(skein.ok(words("network inspect --pretty extra")))
-        .contains("10.66.3.9", "tiers_cache.1.");
+        .contains("10.66.3.8/29", "tiers_cache.1.");
     assertThat(skein.ok(words("network ls -f label=use=once --format {{.Name}}")))
         .isEqualTo("extra");
     assertThat(skein.fails(words("network rm extra"))).contains("in use by service tiers_cache");

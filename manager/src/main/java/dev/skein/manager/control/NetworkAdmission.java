@@ -60,7 +60,8 @@ final class NetworkAdmission {
     addSubnets(state, spec, network);
     var warnings =
         Stream.concat(
-                spec.getOptionsMap().keySet().stream().filter(key -> !OPTIONS.contains(key)),
+                spec.getOptionsMap().keySet().stream()
+                    .filter(key -> spec.getIngress() || !OPTIONS.contains(key)),
                 spec.getIpam().getOptionsMap().keySet().stream())
             .map(key -> "the option " + key + " has no effect")
             .toList();

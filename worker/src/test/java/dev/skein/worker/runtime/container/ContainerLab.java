@@ -3,6 +3,8 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.google.protobuf.TextFormat;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -148,6 +150,31 @@ final class ContainerLab {
 
   RunningTask shell(String id, String script) throws Exception {
     return run(task(id, image, "sh", "-c", script));
+  }
+
+  /// @param settings a [ContainerSpec] in protobuf's text format
+  static TaskSpec script(String id, String image, String settings, String script)
+      throws IOException {
+    var spec = TextFormat.parse(settings, ContainerSpec.class).toBuilder().setImage(image);
+    return TaskSpec.of(id, List.of("sh", "-c", script))
+        .withContainer(ContainerOptions.of(spec.build()));
+  }
+
+  /// Runs a [#script] to its end, removes it and returns its lines.
+  List<String> output(String image, String settings, String script) throws Exception {
+    var id = UUID.randomUUID().toString();
+    try {
+      exitOf(run(script(id, image, settings, script)));
+      return lines(id);
+    } finally {
+      runtime.remove(id);
+    }
+  }
+
+  List<String> snapshots() throws IOException {
+    try (var engine = engine()) {
+      return engine.snapshots();
+    }
   }
 
   static Exit exitOf(RunningTask task) throws Exception {

@@ -1,0 +1,194 @@
+package dev.skein.worker.runtime.container;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.sandbox.Layers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/// Mounts and volumes on a real containerd, and what crashes leave of them.
+class ContainerMountsTest {
+  // Null without root.
+  private static ContainerLab lab;
+
+  /// Has `/data/seed`, a deleted `/data/old`, a link `/escape` to `/etc`, and `VOLUME /cache`.
+  private static String image;
+
+  @BeforeAll
+  static void start() throws Exception {
+    lab = new ContainerLab();
+    var lower = lab.directory.resolve("lower");
+    Files.writeString(Files.createDirectories(lower.resolve("data")).resolve("seed"), "seed\n");
+    Files.createFile(lower.resolve("data/old"));
+    Files.createSymbolicLink(lower.resolve("escape"), Path.of("../../../../../../../../etc"));
+    var upper = lab.directory.resolve("upper");
+    Files.createFile(Files.createDirectories(upper.resolve("data")).resolve(".wh.old"));
+    Files.setAttribute(upper.resolve("data"), "unix:mode", 01770);
+    image =
+        lab.registry.push(
+            "stateful",
+            "1",
+            Map.of("Volumes", Map.of("/cache", Map.of())),
+            List.of(lab.layer, Layers.pack(lower), Layers.pack(upper)));
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (lab != null) {
+      lab.close();
+    }
+  }
+
+  private static String volume(String name, String target, String options) {
+    return "mounts {type: MOUNT_TYPE_VOLUME source: '%s' target: '%s' volume_options {%s}}"
+        .formatted(name, target, options);
+  }
+
+  private static String driver(String type, Object device, String flags) {
+    return "driver_config {options [{key: 'type' value: '%s'}, {key: 'device' value: '%s'}, {key: 'o' value: '%s'}]}"
+        .formatted(type, device, flags);
+  }
+
+  private static List<String> anonymous() throws Exception {
+    return lab.runtime().volumes().names().stream().filter(name -> name.length() == 64).toList();
+  }
+
+  @Test
+  void anEmptyVolumeGetsTheImagesFilesOnceAndKeepsItsData() throws Exception {
+    assertThat(lab.output(image, volume("kept", "/data", "no_copy: true"), "ls -A /data"))
+        .isEmpty();
+    var mount = volume("kept", "/data", "");
+    assertThat(lab.output(image, mount, "ls -A /data; stat -c %a /data; echo mine >/data/seed"))
+        .containsExactly("seed", "1770");
+    assertThat(lab.output(image, mount, "cat /data/seed")).containsExactly("mine");
+  }
+
+  @Test
+  void containersThatShareAVolumeAllSeeItFilled() throws Exception {
+    lab.run(
+        ContainerLab.script(
+            "first",
+            image,
+            volume("shared", "/other", ""),
+            "until cat /other/seed 2>/dev/null; do sleep 0.05; done"));
+    Callable<List<String>> reader =
+        () -> lab.output(image, volume("shared", "/data", ""), "cat /data/seed");
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var read : threads.invokeAll(List.of(reader, reader, reader))) {
+        assertThat(read.get()).containsExactly("seed");
+      }
+    }
+    lab.awaitLine("first", "seed");
+    lab.runtime().remove("first");
+  }
+
+  @Test
+  void linksLeadNeitherOutOfTheImageNorOutOfAVolume() throws Exception {
+    assertThat(lab.output(image, volume("copied", "/escape", ""), "cut -d: -f1 /etc/passwd"))
+        .containsExactly("root", "web");
+
+    lab.output(
+        image, volume("parts", "/v", ""), "mkdir -p /v/a/b; touch /v/a/b/c; ln -s /etc /v/out");
+    assertThat(lab.output(image, volume("parts", "/v", "subpath: 'a/b'"), "ls /v"))
+        .containsExactly("c");
+    assertThatThrownBy(() -> lab.output(image, volume("parts", "/v", "subpath: 'out'"), "true"))
+        .hasMessage("volume parts has no subpath out");
+    assertThatThrownBy(() -> lab.output(image, volume("../x", "/v", ""), "true"))
+        .hasMessageContaining("invalid volume name");
+  }
+
+  @Test
+  void theImagesVolumeIsAnonymousAndGoesWithItsTask() throws Exception {
+    ContainerLab.exitOf(lab.run(ContainerLab.script("cached", image, "", "touch /cache/x")));
+    assertThat(anonymous()).hasSize(1);
+    assertThat(Path.of(lab.runtime().volumes().get(anonymous().getFirst()).getMountpoint(), "x"))
+        .exists();
+
+    lab.runtime().remove("cached");
+
+    assertThat(anonymous()).isEmpty();
+  }
+
+  @Test
+  void driverOptionsBindAPathOrMountAFileSystem() throws Exception {
+    var path = Files.createDirectory(lab.directory.resolve("bound"));
+    lab.output(
+        image, volume("bound", "/data", driver("none", path, "bind")), "mv /data/seed /data/moved");
+    assertThat(path.resolve("moved")).hasContent("seed");
+
+    // Takes the same way as NFS, and needs no server.
+    assertThat(
+            lab.output(
+                image,
+                volume("ram", "/data", driver("ramfs", "none", "noexec")),
+                "grep /data /proc/mounts"))
+        .singleElement()
+        .asString()
+        .contains("ramfs", "noexec");
+    assertThatThrownBy(
+            () ->
+                lab.output(
+                    image,
+                    volume("far", "/data", driver("nonsense", ":/x", "addr=localhost")),
+                    "true"))
+        .hasMessageContaining("cannot mount :/x (nonsense)");
+  }
+
+  @Test
+  void bindsAndTmpfsAreMountedOuterOnesFirst() throws Exception {
+    var source = lab.directory.resolve("source");
+    Files.createDirectories(source.resolve("inner"));
+    var mounts =
+        """
+        mounts {type: MOUNT_TYPE_TMPFS target: '/b/inner' tmpfs_options {size_bytes: 8192}}
+        mounts {source: '%s' target: '/b' read_only: true bind_options {propagation: 'rslave'}}
+        mounts {type: MOUNT_TYPE_TMPFS target: '/t' tmpfs_options {mode: 0710}}
+        """
+            .formatted(source);
+    assertThat(
+            lab.output(
+                image,
+                mounts,
+                "touch /b/x /b/inner/x 2>&1; grep -o size=8k /proc/mounts; stat -c %a /t"))
+        .containsExactly("touch: /b/x: Read-only file system", "size=8k", "710");
+    assertThatThrownBy(() -> lab.output(image, "mounts {source: '/no/such' target: '/b'}", "true"))
+        .hasMessageEndingWith("bind source path does not exist: /no/such");
+  }
+
+  @Test
+  void theNextDaemonRemovesWhatBelongsToNoTask() throws Exception {
+    var stray =
+        lab.run(ContainerLab.script("stray", image, volume("named", "/data", ""), "sleep 1000"));
+    lab.prepare(ContainerLab.script("files-only", image, "", "true"), _ -> {});
+    assertThat(lab.snapshots()).containsExactlyInAnyOrder("stray", "files-only");
+    lab.withoutRuntime(() -> FileTree.delete(lab.directory.resolve("tasks/tasks")));
+
+    assertThat(lab.runtime().adopt()).isEmpty();
+
+    ContainerLab.await(() -> anonymous().isEmpty() && lab.snapshots().isEmpty());
+    assertThat(lab.containers()).isEmpty();
+    assertThat(ProcessHandle.of(stray.pid())).isEmpty();
+    assertThat(lab.runtime().volumes().names()).contains("named");
+  }
+
+  @Test
+  void aContainerWhoseShimIsKilledEnds() throws Exception {
+    var task = lab.shell("orphan", "sleep 1000");
+
+    ProcessHandle.of(task.pid()).flatMap(ProcessHandle::parent).orElseThrow().destroyForcibly();
+
+    assertThat(ContainerLab.exitOf(task).message()).contains("its shim was killed");
+    assertThat(Path.of("/proc/" + task.pid() + "/root/bin")).doesNotExist();
+    lab.runtime().remove("orphan");
+    assertThat(lab.snapshots()).isEmpty();
+  }
+}

@@ -1,0 +1,143 @@
+package dev.skein.worker.runtime.container;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.proto.v1.DriverConfig;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/// A container's settings, as its program sees them on a real containerd.
+class ContainerSettingsTest {
+  // Null without root.
+  private static ContainerLab lab;
+
+  @BeforeAll
+  static void start() throws Exception {
+    lab = new ContainerLab();
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (lab != null) {
+      lab.close();
+    }
+  }
+
+  private static List<String> output(String settings, String script) throws Exception {
+    return lab.output(lab.image, settings, script);
+  }
+
+  @Test
+  void capabilitiesAreDockersUnlessChanged() throws Exception {
+    var script = "awk '/CapEff|NoNewPrivs/ {print $2}' /proc/self/status";
+    assertThat(output("", script)).containsExactly("00000000a80425fb", "0");
+    assertThat(output("capability_add: 'net_admin' capability_drop: 'CHOWN'", script))
+        .containsExactly("00000000a80435fa", "0");
+    assertThat(
+            output(
+                "capability_add: 'KILL' capability_drop: 'ALL' privileges {no_new_privileges:"
+                    + " true}",
+                script))
+        .containsExactly("0000000000000020", "1");
+  }
+
+  @Test
+  void seccompForbidsDangerousCallsUnlessACapabilityOrTheServiceAllowsThem() throws Exception {
+    // Without options, the kernel lets everybody make this call.
+    var script = "unshare true 2>/dev/null; echo $?";
+    assertThat(output("", script)).containsExactly("1");
+    assertThat(output("capability_add: 'SYS_ADMIN'", script)).containsExactly("0");
+    assertThat(output("privileges {seccomp {mode: 'unconfined'}}", script)).containsExactly("0");
+
+    var custom =
+        """
+        privileges {seccomp {mode: 'custom' profile: '{"defaultAction": "SCMP_ACT_ALLOW",'
+          '"syscalls": [{"name": "unshare", "action": "SCMP_ACT_ERRNO", "errnoRet": 28}]}'}}
+        """;
+    assertThat(output(custom, "unshare true")).singleElement().asString().contains("No space left");
+    assertThatThrownBy(() -> output("privileges {seccomp {mode: 'custom' profile: '[1'}}", "true"))
+        .hasMessageContaining("not JSON in Docker's format");
+  }
+
+  @Test
+  void initLimitsSysctlsAndDevicesReachTheProgram() throws Exception {
+    var settings =
+        """
+        init: true read_only: true oom_score_adj: 1000
+        ulimits {name: 'nofile' soft: 123 hard: -1}
+        sysctls {key: 'kernel.msgmax' value: '4321'}
+        devices {path_on_host: '/dev/zero' path_in_container: '/dev/nought'}
+        """;
+    var script =
+        "cat /proc/1/comm /proc/self/oom_score_adj /proc/sys/kernel/msgmax; ulimit -n; stat -c"
+            + " %t:%T /dev/nought; touch /x 2>&1";
+    assertThat(output(settings, script))
+        .containsExactly(
+            "docker-init", "1000", "4321", "123", "1:5", "touch: /x: Read-only file system");
+    assertThatThrownBy(() -> output("devices {path_on_host: '/etc'}", "true"))
+        .hasMessage("/etc is no device on this node");
+  }
+
+  @Test
+  void hostsAndDnsOptionsAreInEtc() throws Exception {
+    var settings =
+        """
+        hosts: '10.1.2.3 db alias' hosts: 'host-gateway node'
+        dns_config {nameservers: '10.0.0.53' search: 'a.test' search: 'b.test' options: 'ndots:2'}
+        """;
+    var lines = output(settings, "cat /etc/hosts /etc/resolv.conf");
+    assertThat(lines)
+        .contains("10.1.2.3 db alias", "127.0.0.1 node", "search a.test b.test", "options ndots:2");
+    assertThat(lines)
+        .filteredOn(line -> line.startsWith("nameserver"))
+        .containsExactly("nameserver 10.0.0.53");
+  }
+
+  @Test
+  void aBareNameUnsetsTheImagesVariable() throws Exception {
+    var image =
+        lab.registry.push(
+            "variables", "1", Map.of("Env", List.of("A=1", "B=2")), List.of(lab.layer));
+    assertThat(lab.output(image, "env: 'A'", "echo ${A-unset} $B")).containsExactly("unset 2");
+  }
+
+  @Test
+  void aTerminalAndAnOpenInputKeepAReaderWaiting() throws Exception {
+    var script = "test -t 1; echo $? $TERM; timeout 1 cat; echo cat $?";
+    assertThat(output("tty: true open_stdin: true", script))
+        .map(String::strip)
+        .contains("0 xterm", "cat 143");
+    assertThat(output("open_stdin: true", script)).contains("1", "cat 143");
+  }
+
+  @Test
+  void theImagesHealthCheckFillsWhatTheServiceLeavesOutAlsoForTheNextDaemon() throws Exception {
+    var check = Map.of("Test", List.of("CMD", "true"), "Interval", 2_000_000_000L, "Retries", 7);
+    var image = lab.registry.push("checked", "1", Map.of("Healthcheck", check), List.of(lab.layer));
+    lab.run(ContainerLab.script("checked", image, "healthcheck {retries: 2}", "sleep 1000"));
+    lab.withoutRuntime(() -> {});
+
+    var adopted = Objects.requireNonNull(lab.runtime().adopt().get("checked"));
+
+    var merged = OciSpec.options(adopted.spec()).spec().getHealthcheck();
+    assertThat(merged.getTestList()).containsExactly("CMD", "true");
+    assertThat(merged.getInterval().getSeconds()).isEqualTo(2);
+    assertThat(merged.getRetries()).isEqualTo(2);
+  }
+
+  @Test
+  void logOptionsBoundTheLog() throws Exception {
+    var task = ContainerLab.script("talker", lab.image, "", "seq 200000; sleep 1000");
+    var driver =
+        DriverConfig.newBuilder().putOptions("max-size", "100k").putOptions("max-file", "2");
+    lab.run(task.withContainer(OciSpec.options(task).withLogDriver(driver.build())));
+
+    lab.awaitLine("talker", "200000");
+    ContainerLab.await(() -> lab.lines("talker").size() < 30_000);
+  }
+}

@@ -4,6 +4,7 @@ import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ratis.RaftStorageException;
 import java.io.IOException;
+import java.nio.file.Files;
 import org.jspecify.annotations.Nullable;
 
 /// Explains how to recover a node with unusable files, with the exact commands.
@@ -29,8 +30,8 @@ final class DamagedNode {
           .append(id)
           .append("\n    skein swarm join-token ")
           .append(role)
-          .append("\n  Here, and then run the command that join-token printed:\n    rm -r ")
-          .append(files.root())
+          .append("\n  Here, and then run the command that join-token printed:\n    ")
+          .append(removal(files))
           .append("\n    skein daemon");
     }
     if (record == null || manager) {
@@ -43,6 +44,13 @@ final class DamagedNode {
       }
     }
     return new IOException(text.toString(), damage);
+  }
+
+  /// The command that deletes the node's state. It must spare the users' volumes.
+  private static String removal(DaemonFiles files) {
+    return Files.exists(files.root().resolve("volumes"))
+        ? "find " + files.root() + " -mindepth 1 -maxdepth 1 ! -name volumes -exec rm -r {} +"
+        : "rm -r " + files.root();
   }
 
   /// Whether `--force-new-cluster` can recover: only if the damage is in the log's directory, not

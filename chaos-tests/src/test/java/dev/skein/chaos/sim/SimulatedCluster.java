@@ -70,6 +70,8 @@ public final class SimulatedCluster {
   private final Convergence convergence = new Convergence(this);
   private final UpdateInvariant updates = new UpdateInvariant();
   private final BudgetInvariant budgets = new BudgetInvariant();
+  private final VolumeInvariant volumes = new VolumeInvariant();
+  private final boolean hasVolumes;
   private final IdleInvariants whenIdle = new IdleInvariants();
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
   private @Nullable Consumer<String> trace;
@@ -86,6 +88,7 @@ public final class SimulatedCluster {
 
   /// A cluster with other planners, to test that their bugs are noticed.
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
+    hasVolumes = seed / 100 % 10 == 1;
     var random = new SplittableRandom(seed);
     this.planners = planners;
     this.hasNetworks = SimulatedNetworks.areIn(seed);
@@ -372,6 +375,7 @@ public final class SimulatedCluster {
     updates.check(commit, time.now());
     budgets.check(commit, time.now());
     StopInvariant.check(commit, time.now());
+    volumes.check(commit, time.now());
     JobInvariants.check(commit);
     if (hasNetworks) {
       SimulatedNetworks.check(commit.after());
@@ -403,5 +407,11 @@ public final class SimulatedCluster {
           planners.apply(new IdSource(new SplittableRandom(1))),
           present.clock());
     }
+  }
+
+  /// Whether services may have volumes: in the seeds 100 to 199 of each thousand. Their replicas
+  /// never move, which would hide defects of drains and rebalancing in the other seeds.
+  boolean hasVolumes() {
+    return hasVolumes;
   }
 }

@@ -1,9 +1,16 @@
 package dev.skein.chaos.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.loop.Planners;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.volume.ClaimPlanner;
+import dev.skein.state.IdSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -40,6 +47,18 @@ class SimulatedClusterTest {
     assertThat(firstNoticed(mutation))
         .as("the first seed that shows " + mutation)
         .isBetween(0, SEEDS_PER_MUTATION_MAX);
+  }
+
+  @Test
+  void aLeaderThatForgetsWhereVolumesAreIsNoticed() {
+    Function<IdSource, List<Planner>> forgetful =
+        ids ->
+            Planners.create(ids).stream().filter(each -> !(each instanceof ClaimPlanner)).toList();
+    assertThatThrownBy(
+            () ->
+                LongStream.range(100, 200)
+                    .forEach(seed -> new SimulatedCluster(seed, forgetful).run()))
+        .hasMessageContaining("but its volume is on");
   }
 
   private static int firstNoticed(Mutation mutation) {

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.GlobalJob;
 import dev.skein.proto.v1.GlobalMode;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -188,6 +189,13 @@ final class SimulatedUser {
     }
     if (chance.in(10)) {
       spec.getContainerSpecBuilder().addArgs(SimulatedWorker.FAILING);
+    }
+    if (cluster.hasVolumes() && chance.in(2)) {
+      spec.getContainerSpecBuilder()
+          .addMountsBuilder()
+          .setType(MountType.MOUNT_TYPE_VOLUME)
+          .setSource("data")
+          .setTarget("/data");
     }
     SimulatedDemands.add(spec, chance);
     SimulatedNetworks.choose(spec, state(), chance);

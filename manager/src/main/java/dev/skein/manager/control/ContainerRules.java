@@ -51,6 +51,12 @@ final class ContainerRules {
     if (container.getPrivileges().getSerializedSize() == 0) {
       container.clearPrivileges();
     }
+    for (var mount : container.getMountsBuilderList()) {
+      if (mount.hasVolumeOptions()
+          && mount.getVolumeOptions().getDriverConfig().getSerializedSize() == 0) {
+        mount.getVolumeOptionsBuilder().clearDriverConfig();
+      }
+    }
     if (task.getLogDriver().getSerializedSize() == 0) {
       task.clearLogDriver();
     }

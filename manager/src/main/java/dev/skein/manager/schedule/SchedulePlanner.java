@@ -134,12 +134,16 @@ public final class SchedulePlanner implements Planner {
     }
 
     private void placeAtHome(Task task, VolumeHomes.@Nullable Home home) {
-      if (home != null) {
-        placeOn(
-            home.node(),
-            task,
-            "waiting for node %s, which has its volume %s"
-                .formatted(NodeNames.of(home.node()), home.volume()));
+      if (home == null) {
+        return;
+      }
+      var waiting =
+          "waiting for node %s, which has its volume %s"
+              .formatted(NodeNames.of(home.node()), home.volume());
+      if (home.isOccupied(task, state)) {
+        explain(task, waiting + " (the task before it is still stopping)");
+      } else {
+        placeOn(home.node(), task, waiting);
       }
     }
 
@@ -260,8 +264,12 @@ public final class SchedulePlanner implements Planner {
     }
 
     private void explain(Task task, Requirements requirements, Refusals refusals, String outcome) {
-      var reason =
-          refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome);
+      explain(
+          task,
+          refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));
+    }
+
+    private void explain(Task task, String reason) {
       if (!task.getStatus().getErr().equals(reason)) {
         plan.observe(
             task,

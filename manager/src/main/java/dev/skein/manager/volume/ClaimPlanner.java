@@ -3,6 +3,7 @@ package dev.skein.manager.volume;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
@@ -56,9 +57,13 @@ public final class ClaimPlanner implements Planner {
               && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0)) {
         continue;
       }
-      for (var task : dirty.lineages(state).of(slot).filling()) {
+      // The newest task wins, also where the runs of a job overlap.
+      for (var task : dirty.lineages(state).of(slot).tasks()) {
         var revision = Revisions.find(service, task.getSpecVersion());
-        if (revision != null && hasStarted(task) && task.getSlot() <= VolumeHomes.SLOT_MAX) {
+        if (revision != null
+            && TaskStates.wantsToRun(task)
+            && hasStarted(task)
+            && task.getSlot() <= VolumeHomes.SLOT_MAX) {
           for (var volume : VolumeHomes.volumesOf(revision.getTask())) {
             uses.computeIfAbsent(new Key(service.getSpec().getName(), volume), _ -> new HashMap<>())
                 .put(task.getSlot(), task.getNodeId());

@@ -1,11 +1,15 @@
 package dev.skein.manager.volume;
 
+import dev.skein.manager.plan.Lineage;
 import dev.skein.model.Mounts;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.List;
@@ -25,7 +29,31 @@ public final class VolumeHomes {
   private VolumeHomes() {}
 
   /// The node that has a replica's volume.
-  public record Home(Node node, String volume) {}
+  public record Home(Node node, String volume) {
+
+    /// Whether the task would start while an earlier one of its replica still writes to the volume:
+    /// one that ran on while its node was cut off, or one of a service that was just removed.
+    public boolean isOccupied(Task task, ClusterState state) {
+      // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
+      if (Lineage.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
+        return false;
+      }
+      for (var other : state.tasksOfNode(node.getId())) {
+        if (other.getSlot() == task.getSlot()
+            && !TaskStates.wantsToRun(other)
+            && !TaskStates.isTerminal(other.getStatus().getState())
+            && serviceName(other, state).equals(serviceName(task, state))) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    private static String serviceName(Task task, ClusterState state) {
+      var service = state.service(task.getServiceId());
+      return service == null ? "" : service.getSpec().getName();
+    }
+  }
 
   /// The volumes in which tasks keep data on their node for their successors. Not among them:
   /// anonymous volumes, those named after one task, and those on a server or in memory.

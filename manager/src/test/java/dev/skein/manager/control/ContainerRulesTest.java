@@ -36,7 +36,6 @@ class ContainerRulesTest {
           mounts {type: MOUNT_TYPE_TMPFS source: 'a' target: '/b'} | a tmpfs has no source
           mounts {type: MOUNT_TYPE_VOLUME source: '../{{.Task.Slot}}' target: '/b'} | volume name
           mounts {type: MOUNT_TYPE_VOLUME target: '/b' volume_options {subpath: '..'}} | subpath
-          mounts {type: 2 target: '/b' volume_options {driver_config {name: 'x'}}} | no plugins
           capability_add: 'FLY' | unknown capability 'CAP_FLY'
           sysctls {key: 'vm.swappiness' value: '1'} | set it on the node
           ulimits {name: 'nofile' soft: -1 hard: 5} | must not exceed

@@ -6,12 +6,14 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.schedule.PlacementReasons;
 import dev.skein.manager.schedule.WaitReasons;
 import dev.skein.model.Features;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,7 +54,10 @@ class VolumeHomesTest {
   @BeforeEach
   void start() {
     join("z");
-    world.cluster(0).create(stateful("db", "data")).create(World.replicated("load", 3)).work();
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(0);
+    world.change(ChangeSets.create(cluster.build()));
+    world.create(stateful("db", "data")).create(World.replicated("load", 3)).work();
     join("a");
   }
 
@@ -98,6 +103,19 @@ class VolumeHomesTest {
     world.update("db", spec -> spec.setVolumeRoaming(false));
     world.availability("z", NodeAvailability.NODE_AVAILABILITY_ACTIVE).drain("a");
     assertThat(node(1)).isEmpty();
+  }
+
+  @Test
+  void aReplicaStartsOnlyAfterTheTaskThatRanOnWhileItsNodeWasCutOff() {
+    var old = world.slot("db", 1);
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).settle().pass(Duration.ofMinutes(1));
+
+    world
+        .nodeState("z", NodeState.NODE_STATE_READY)
+        .workExcept(task -> task.getId().equals(old.getId()));
+
+    assertThat(reason(1)).endsWith("(the task before it is still stopping)");
+    assertThat(node(1)).isEqualTo("z");
   }
 
   @Test

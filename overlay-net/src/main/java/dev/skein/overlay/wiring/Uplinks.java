@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
 /// The routed links between tasks and their node, which carry published ports and outbound traffic.
 /// An uplink's number gives both its name and the task's address. The kernel takes a name only
 /// once, so nodes that share a namespace never use the same address.
-final class Uplinks {
+public final class Uplinks {
 
   static final String PREFIX = "skt";
 
@@ -26,7 +26,9 @@ final class Uplinks {
   static final int INTERNAL = 0x534b02;
 
   private static final int OUTBOUND = 0x534b00;
-  private static final String GATEWAY = address(1);
+
+  /// The address at which every task reaches its node.
+  public static final String GATEWAY = address(1);
   private static final int FIRST = 2;
   private static final int COUNT = (1 << 14) - FIRST;
 

@@ -36,7 +36,7 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
 
   @Override
   public void create(CreateVolumeRequest request, StreamObserver<Volume> caller) {
-    Calls.answer(caller, () -> store.create(request, ""));
+    Calls.answer(caller, () -> store.create(request));
   }
 
   @Override

@@ -7,20 +7,26 @@ import dev.skein.proto.v1.Volume;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.time.InstantSource;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
-/// The node's volumes. Only the files hold their state:
+/// The node's volumes. Each is a directory:
 ///
 /// | below `NAME/` | |
 /// |---|---|
@@ -36,12 +42,12 @@ public final class VolumeStore {
   static final String ANONYMOUS = "com.docker.volume.anonymous";
 
   private static final int DESCRIPTION_BYTES_MAX = 64 << 10;
-  private static final int ANONYMOUS_NAME_BYTES = 32;
 
   private final Path root;
   private final InstantSource clock;
   private final SecureRandom random = new SecureRandom();
   private final Map<String, CompletableFuture<String>> busy = new ConcurrentHashMap<>();
+  private @Nullable Map<String, Set<String>> held;
 
   /// Work on one volume.
   interface Work<T> {
@@ -71,34 +77,44 @@ public final class VolumeStore {
 
   /// The volume of that name, made now if there is none.
   ///
-  /// @param taskId keeps the volume until [#release]; "" for no task
   /// @throws IllegalArgumentException for an invalid name, driver or option
-  public Volume create(CreateVolumeRequest request, String taskId) throws IOException {
-    var wanted = described(request);
+  Volume create(CreateVolumeRequest request) throws IOException {
+    var wanted = described(request, Long.toString(random.nextLong()));
+    return exclusively(wanted.getName(), () -> make(wanted));
+  }
+
+  /// Like [#create], and keeps the volume for a task until [#release].
+  ///
+  /// @param target tells the task's anonymous volumes apart, so that a restart finds them again
+  public Volume acquire(CreateVolumeRequest request, String taskId, String target)
+      throws IOException {
+    var wanted = described(request, taskId + target);
     var name = wanted.getName();
+    held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(name);
     return exclusively(
         name,
         () -> {
-          var directory = root.resolve(name);
-          if (!Files.exists(directory.resolve("volume"))) {
-            // Volumes may hold set-uid programs, and their options passwords.
-            makeDirectory(root, "rwx------");
-            makeDirectory(directory.resolve("_data"), "rwxr-xr-x");
-            CheckedFile.write(
-                directory.resolve("volume"), wanted.toByteArray(), !request.getName().isEmpty());
-          }
-          var volume = get(name);
-          if (!taskId.isEmpty()) {
-            // Only the task that made an anonymous volume takes it along.
-            Files.writeString(
-                Files.createDirectories(directory.resolve("users")).resolve(taskId),
-                request.getName().isEmpty() ? "owner" : "");
-          }
+          var volume = make(wanted);
+          var users = Files.createDirectories(root.resolve(name).resolve("users"));
+          // Only the task that made an anonymous volume takes it along.
+          Files.writeString(users.resolve(taskId), request.getName().isEmpty() ? "owner" : "");
           return volume;
         });
   }
 
-  private Volume described(CreateVolumeRequest request) {
+  private Volume make(Volume wanted) throws IOException {
+    if (!exists(wanted.getName())) {
+      var directory = root.resolve(wanted.getName());
+      // Volumes may hold set-uid programs, and their options passwords.
+      makeDirectory(root, "rwx------");
+      makeDirectory(directory.resolve("_data"), "rwxr-xr-x");
+      CheckedFile.write(directory.resolve("volume"), wanted.toByteArray(), true);
+    }
+    return get(wanted.getName());
+  }
+
+  /// @param seed determines the name of an anonymous volume
+  private Volume described(CreateVolumeRequest request, String seed) {
     if (request.getSerializedSize() > DESCRIPTION_BYTES_MAX) {
       throw new IllegalArgumentException(
           "a volume's labels and options exceed the limit of 64 KiB");
@@ -113,12 +129,20 @@ public final class VolumeStore {
             .putAllLabels(request.getLabelsMap())
             .putAllOptions(request.getDriverOptsMap());
     if (request.getName().isEmpty()) {
-      var bytes = new byte[ANONYMOUS_NAME_BYTES];
-      random.nextBytes(bytes);
-      volume.setName(HexFormat.of().formatHex(bytes)).putLabels(ANONYMOUS, "");
+      volume.setName(sha256(seed)).putLabels(ANONYMOUS, "");
     }
     Mounts.checkName(volume.getName());
     return volume.build();
+  }
+
+  private static String sha256(String text) {
+    try {
+      return HexFormat.of()
+          .formatHex(
+              MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError("every JDK has SHA-256", e);
+    }
   }
 
   private static void makeDirectory(Path path, String permissions) throws IOException {
@@ -168,7 +192,7 @@ public final class VolumeStore {
   static List<String> entries(Path directory) throws IOException {
     try (var entries = Files.list(directory)) {
       return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException | NotDirectoryException e) {
       return List.of();
     }
   }
@@ -194,13 +218,28 @@ public final class VolumeStore {
 
   /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.
   public void release(Predicate<String> gone) throws IOException {
-    for (var name : names()) {
-      for (var taskId : users(name)) {
-        if (gone.test(taskId)) {
-          exclusively(name, () -> gone.test(taskId) && release(name, taskId));
+    for (var entry : held().entrySet()) {
+      var taskId = entry.getKey();
+      if (gone.test(taskId)) {
+        for (var name : entry.getValue()) {
+          exclusively(name, () -> release(name, taskId));
         }
+        held().remove(taskId);
       }
     }
+  }
+
+  /// The volumes of each task: an index of the files in `users/`, read once.
+  private synchronized Map<String, Set<String>> held() throws IOException {
+    if (held == null) {
+      var found = new ConcurrentHashMap<String, Set<String>>();
+      for (var name : names()) {
+        users(name)
+            .forEach(id -> found.computeIfAbsent(id, _ -> ConcurrentHashMap.newKeySet()).add(name));
+      }
+      held = found;
+    }
+    return held;
   }
 
   private boolean release(String name, String taskId) throws IOException {

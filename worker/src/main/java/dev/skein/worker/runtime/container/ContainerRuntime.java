@@ -2,7 +2,6 @@ package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
 import dev.skein.model.RegistryAuths;
-import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.SetAside;
@@ -25,7 +24,6 @@ import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
-import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessId;
@@ -254,7 +252,7 @@ public final class ContainerRuntime implements TaskRuntime {
     }
     var directory = directory(spec.id());
     var whole = OciSpec.merge(spec, ready.image);
-    var log = follow(directory, spec);
+    var log = services.follow(directory, spec);
     try {
       var options = access.withSocket(OciSpec.options(whole));
       var made = OciSpec.of(whole, ready.user, "/skein/" + group(daemonId) + "/" + spec.id());
@@ -281,14 +279,6 @@ public final class ContainerRuntime implements TaskRuntime {
       engine.retire(spec.id());
       throw e;
     }
-  }
-
-  private TaskLog follow(TaskDirectory directory, TaskSpec spec) throws IOException {
-    var options = spec.container();
-    return logs.follow(
-        directory.log(),
-        directory.times(),
-        options == null ? DriverConfig.getDefaultInstance() : options.logDriver());
   }
 
   /// Starts a container. If it may run although containerd did not say so, returns why it has to be
@@ -320,7 +310,7 @@ public final class ContainerRuntime implements TaskRuntime {
         if (directory.isSilent()) {
           leftovers.addUnstarted(directory);
         } else {
-          var task = adopt(directory);
+          var task = ContainerTask.adopt(directory, bootId, services);
           tasks.put(task.id(), task);
           found.put(task.id(), task.view());
         }
@@ -329,33 +319,6 @@ public final class ContainerRuntime implements TaskRuntime {
     found.keySet().removeIf(ContainerAccess::isOneOff);
     Thread.ofVirtual().name("container-leftovers").start(leftovers::sweep);
     return found;
-  }
-
-  private ContainerTask adopt(TaskDirectory directory) throws IOException {
-    directory.mend();
-    var spec = TaskSpec.of(directory.id(), List.of());
-    var pid = 0L;
-    var sameBoot = true;
-    String damage = null;
-    try {
-      var file = SpecFile.read(directory.spec());
-      spec = file.spec();
-      sameBoot = file.bootId().equals(bootId);
-      pid = directory.started().map(started -> started.main().pid()).orElse(0L);
-      // containerd still knows how the container ends.
-      directory.renewExit();
-    } catch (IOException e) {
-      damage = String.valueOf(e.getMessage());
-      LOG.warn("task {} can't be taken over and is ended: {}", directory.id(), damage);
-    }
-    var log = follow(directory, spec);
-    var task = new ContainerTask(spec, directory, pid, log, services);
-    if (sameBoot) {
-      task.adopt(damage);
-    } else {
-      task.endWithItsBoot(damage);
-    }
-    return task;
   }
 
   @Override

@@ -3,8 +3,10 @@ package dev.skein.worker.runtime.container;
 import dev.skein.containerd.CreateTaskRequest;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
@@ -18,6 +20,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -50,7 +53,17 @@ final class ContainerTask {
       Containment containment,
       LogKeeper logs,
       InstantSource clock,
-      AtomicBoolean closed) {}
+      AtomicBoolean closed) {
+
+    /// Opens a task's log, with the size that its options ask for.
+    TaskLog follow(TaskDirectory directory, TaskSpec spec) throws IOException {
+      var options = spec.container();
+      return logs.follow(
+          directory.log(),
+          directory.times(),
+          options == null ? DriverConfig.getDefaultInstance() : options.logDriver());
+    }
+  }
 
   /// @param pid the first process, or 0 if unknown
   ContainerTask(TaskSpec spec, TaskDirectory directory, long pid, TaskLog log, Services services)
@@ -106,17 +119,40 @@ final class ContainerTask {
   }
 
   /// Takes over a container of an earlier daemon, which may have died before it started it.
-  ///
-  /// @param damage why it can't continue and must be ended, or null
-  void adopt(@Nullable String damage) {
-    adopted = true;
-    watch(damage);
+  /// Ends one with damaged files.
+  static ContainerTask adopt(TaskDirectory directory, String bootId, Services services)
+      throws IOException {
+    directory.mend();
+    var spec = TaskSpec.of(directory.id(), List.of());
+    var pid = 0L;
+    var sameBoot = true;
+    String damage = null;
+    try {
+      var file = SpecFile.read(directory.spec());
+      spec = file.spec();
+      sameBoot = file.bootId().equals(bootId);
+      pid = directory.started().map(started -> started.main().pid()).orElse(0L);
+      // containerd still knows how the container ends.
+      directory.renewExit();
+    } catch (IOException e) {
+      damage = String.valueOf(e.getMessage());
+      LOG.warn("task {} can't be taken over and is ended: {}", directory.id(), damage);
+    }
+    var log = services.follow(directory, spec);
+    var task = new ContainerTask(spec, directory, pid, log, services);
+    if (sameBoot) {
+      task.adopted = true;
+      task.watch(damage);
+    } else {
+      task.endWithItsBoot(damage);
+    }
+    return task;
   }
 
   /// Ends a task of an earlier boot: nothing of it runs, whether or not containerd answers.
   ///
   /// @param damage why its files say nothing, or null
-  void endWithItsBoot(@Nullable String damage) throws IOException {
+  private void endWithItsBoot(@Nullable String damage) throws IOException {
     services.logs().end(log);
     exit.complete(damage == null && directory.hasEnded() ? noted() : lost(RESTARTED));
   }

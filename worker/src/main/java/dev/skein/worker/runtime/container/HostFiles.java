@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.model.ContainerSettings;
+import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.ContainerOptions.Bind;
 import dev.skein.worker.runtime.os.ProcFs;
@@ -53,7 +55,10 @@ final class HostFiles {
   private static List<String> hosts(String hostname, ContainerOptions options) throws IOException {
     var network = options.network();
     var lines = new ArrayList<>(network == null ? ofNode("hosts") : List.of(LOOPBACK_HOSTS));
-    lines.addAll(options.spec().getHostsList());
+    var node = network == null ? "127.0.0.1" : Uplinks.GATEWAY;
+    for (var line : options.spec().getHostsList()) {
+      lines.add(line.strip().replaceFirst("^" + ContainerSettings.HOST_GATEWAY, node));
+    }
     if (network != null && !network.addresses().isEmpty()) {
       network.addresses().forEach(address -> lines.add(address + "\t" + hostname));
     } else if (network != null || !options.spec().getHostname().isEmpty()) {

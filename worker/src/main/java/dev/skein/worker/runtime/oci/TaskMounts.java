@@ -43,7 +43,7 @@ public final class TaskMounts {
               .setName(mount.getSource())
               .putAllLabels(options.getLabelsMap())
               .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
-      var volume = copyUp.store().create(request.build(), taskId);
+      var volume = copyUp.store().acquire(request.build(), taskId, mount.getTarget());
       if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
         copyUp.fill(volume, mount.getTarget());
       }

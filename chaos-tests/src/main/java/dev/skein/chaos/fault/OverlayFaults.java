@@ -29,6 +29,7 @@ final class OverlayFaults {
   private final Path directory;
   private final Namespace bridges;
   private final List<Path> before;
+  private final int allBefore;
   private final Deadman deadman;
 
   static List<Fault> all() {
@@ -69,7 +70,8 @@ final class OverlayFaults {
       directory = Underlay.NODES.resolve(Json.text(client.object("/info"), "Swarm.NodeID"));
     }
     bridges = new Namespace(directory.resolve("switch"));
-    before = namespaces();
+    before = namespaces(directory);
+    allBefore = countAll();
     var notAsked = lab.managers().size() > 1 ? site.member() : lab.workers().getFirst();
     deadman =
         site.arm(
@@ -110,7 +112,10 @@ final class OverlayFaults {
 
   private Injection killMidway() throws IOException {
     site.lab()
-        .await("a task gets its namespace", PATIENCE, () -> !before.containsAll(namespaces()));
+        .await(
+            "a task gets its namespace",
+            PATIENCE,
+            () -> !before.containsAll(namespaces(directory)));
     site.machine().kill();
     site.machine().start();
     return this::end;
@@ -121,15 +126,15 @@ final class OverlayFaults {
     site.lab().ask(trial::remove);
     deadman.disarm();
     site.lab()
-        .await(
-            "its tasks have ended on all nodes",
-            PATIENCE,
-            () -> site.lab().ask(client -> client.find("/networks/" + trial.name())).isEmpty());
-    site.lab()
-        .await(
-            "the task's namespace is removed",
-            PATIENCE,
-            () -> namespaces().size() <= before.size());
+        .await("its namespaces are removed on all nodes", PATIENCE, () -> countAll() <= allBefore);
+  }
+
+  private int countAll() throws IOException {
+    var count = 0;
+    for (var node : site.lab().list("/nodes")) {
+      count += namespaces(Underlay.NODES.resolve(Json.text(node, "ID"))).size();
+    }
+    return count;
   }
 
   private void awaitTraffic() throws IOException {
@@ -147,7 +152,7 @@ final class OverlayFaults {
     }
   }
 
-  private List<Path> namespaces() throws IOException {
+  private static List<Path> namespaces(Path directory) throws IOException {
     try (var files = Files.list(directory)) {
       return files.filter(file -> file.toString().endsWith(".net")).toList();
     } catch (NoSuchFileException e) {

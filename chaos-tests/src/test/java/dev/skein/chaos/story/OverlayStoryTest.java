@@ -7,6 +7,8 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.cli.dev.SystemCommand;
@@ -16,6 +18,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -138,5 +142,15 @@ class OverlayStoryTest {
     manager.ok(words("node update --availability drain w1"));
     Await.until("w1 has no namespace", SOON, () -> assertThat(drained).doesNotExist());
     awaitAnswers();
+  }
+
+  @Test
+  @Order(4)
+  void wrongForwardingEntriesAreRepaired() throws Exception {
+    manager.ok(words("service rm caller"));
+    manager.ok(words("node update --availability active w1"));
+    var site = new Site(lab, lab.node("w1"), Map.of(), SOON.multipliedBy(3), new Random(1));
+    // Its end fails unless packets cross again.
+    Catalogue.find("overlay.fdb").orElseThrow().inject(site).end();
   }
 }

@@ -18,6 +18,7 @@ import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +35,9 @@ public final class Fabric {
 
   /// Tasks whose own rules one repair checks; they take turns, because each costs a process.
   private static final int TASK_CHECKS = 4;
+
+  /// Tasks whose rules change at the same time; `nft` spends much of its time waiting.
+  private static final int TASKS_AT_ONCE = 8;
 
   private final Underlay node;
   private final Supplier<NetworkTable> table;
@@ -178,7 +182,12 @@ public final class Fabric {
     attempt("switch", () -> bridges.prune(sandboxes.values(), now));
     for (var sandbox : sandboxes.values()) {
       attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
-      attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, false));
+    }
+    try (var threads = Executors.newFixedThreadPool(TASKS_AT_ONCE, Thread.ofVirtual().factory())) {
+      for (var sandbox : sandboxes.values()) {
+        threads.execute(
+            () -> attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, false)));
+      }
     }
   }
 

@@ -105,7 +105,7 @@ final class OverlayFaults {
             .run("bridge", "fdb", "show")
             .lines()
             .filter(entry -> entry.contains(" dst "))
-            .map(entry -> "fdb replace " + entry.replaceFirst(" dst \\S+", " dst " + NOWHERE))
+            .map(entry -> "fdb replace " + entry.replaceFirst(" dst .*", " self dst " + NOWHERE))
             .toList());
     return this::end;
   }

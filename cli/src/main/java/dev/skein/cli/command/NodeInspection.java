@@ -71,6 +71,12 @@ final class NodeInspection {
     sheet.line("Engine Version", Json.text(node, "Description.Engine.EngineVersion"));
     sheet.lineIf("Feature Level", Json.text(node, "Description.FeatureLevel"));
     sheet.map("Engine Labels", Json.object(node, "Description.Engine.Labels"));
+    for (JsonElement capability : Json.array(node, "Description.Capabilities")) {
+      if (!Json.flag(capability, "Available")) {
+        sheet.line(
+            "Unavailable", Json.text(capability, "Name") + ": " + Json.text(capability, "Reason"));
+      }
+    }
     return sheet.toString();
   }
 }

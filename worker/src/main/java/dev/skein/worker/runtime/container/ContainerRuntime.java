@@ -180,8 +180,9 @@ public final class ContainerRuntime implements TaskRuntime {
 
   synchronized ImageStore images() throws IOException {
     if (images == null) {
-      SetAside.unlessDirectory(tasksDirectory);
+      // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
+      SetAside.unlessDirectory(tasksDirectory);
       CheckedFile.write(socketNote, socket, true);
       images = new ImageStore(engine.containerd(), registries, clock);
     }

@@ -144,10 +144,13 @@ final class EngineStoryTest {
         "$SKEIN exec -i plain"
       })
   void bytesPassUnchangedInBothDirections(String client) throws Exception {
-    sh("head -c 3000000 /dev/urandom > in");
+    sh("head -c 1000000 /dev/urandom > in");
     assertThat(sh(3, client + " sh -c 'cat; echo aside >&2; exit 3' < in > out"))
         .isEqualTo("aside");
     sh("cmp in out");
+    // The client's input ends at once, and it reads slowly.
+    assertThat(sh(client + " head -c 2000000 /dev/zero < /dev/null | dd bs=16 status=none | wc -c"))
+        .isEqualTo("2000000");
   }
 
   @ParameterizedTest
@@ -167,6 +170,13 @@ final class EngineStoryTest {
       Await.until("it runs", PATIENCE, () -> skein.ok(find));
     }
     Await.until("it is killed", PATIENCE, () -> skein.fails(find));
+  }
+
+  @Test
+  void aCommandThatWritesForNobodyIsKilled() throws Exception {
+    assertThat(sh("docker exec " + WEB + " yes 2>/dev/null | head -1")).isEqualTo("y");
+    Await.until(
+        "it is killed", PATIENCE, () -> assertThat(sh("docker top " + WEB)).doesNotContain("yes"));
   }
 
   @Test

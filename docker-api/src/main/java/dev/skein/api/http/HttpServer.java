@@ -14,7 +14,6 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.epoll.Epoll;
-import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.group.ChannelGroup;
@@ -43,12 +42,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Listens on a unix socket and optionally over TLS, with Netty's native epoll transport where
 /// available. One event loop serves all connections; requests run on virtual threads.
 ///
 /// One owner thread calls `listen…` and `close`.
 public final class HttpServer implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
   private static final String CONNECTIONS_FULL =
       """
       HTTP/1.1 503 Service Unavailable\r
@@ -75,7 +77,7 @@ public final class HttpServer implements AutoCloseable {
       new MultiThreadIoEventLoopGroup(
           1,
           new DefaultThreadFactory("api-http", true),
-          epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+          epoll ? LastingEpoll.factory() : NioIoHandler.newFactory());
   private final ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
   private final List<Channel> listeners = new ArrayList<>();
   private final AtomicInteger connectionCount = new AtomicInteger();
@@ -101,6 +103,11 @@ public final class HttpServer implements AutoCloseable {
     if (epoll) {
       bind(EpollServerDomainSocketChannel.class, new DomainSocketAddress(bound.toFile()), null);
     } else {
+      // Netty's portable unix sockets can't be half-closed.
+      LOG.warn(
+          "exec and attach lose output on {}, because Netty's native library can't be loaded: {}",
+          path,
+          Epoll.unavailabilityCause().toString());
       bind(NioServerDomainSocketChannel.class, UnixDomainSocketAddress.of(bound), null);
     }
     file.publish();

@@ -13,20 +13,22 @@ import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/// A connection that speaks HTTP no more. It is read only on demand, and the client may close its
-/// sending side and go on receiving. One thread reads.
+/// A connection that speaks HTTP no more. It is read only a little ahead, and the client may close
+/// its sending side and go on receiving. One thread reads.
 final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
     implements Response.Source, AutoCloseable {
   /// Closing with unread input resets the connection, which may cost the client the last output.
   private static final long LINGER_SECONDS = 5;
 
-  private final Channel channel;
-  private final LinkedBlockingQueue<ByteString> received = new LinkedBlockingQueue<>();
+  /// Large parts save round trips to a command on another node.
+  private static final int READ_AHEAD_BYTES = 256 << 10;
 
-  // Owned by the event loop.
+  private final Channel channel;
+
+  // Guarded by this.
+  private ByteString received = ByteString.EMPTY;
   private boolean inputEnded;
   private boolean outputEnded;
 
@@ -52,17 +54,33 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
   }
 
   @Override
-  public ByteString read() throws InterruptedException {
-    if (received.isEmpty()) {
+  public synchronized ByteString read() throws InterruptedException {
+    readAhead();
+    while (received.isEmpty() && !inputEnded) {
+      wait();
+    }
+    var part = received.substring(0, Math.min(received.size(), READ_AHEAD_BYTES));
+    received = received.substring(part.size());
+    readAhead();
+    return part;
+  }
+
+  private synchronized void readAhead() {
+    if (!inputEnded && received.size() < READ_AHEAD_BYTES) {
       channel.read();
     }
-    return received.take();
   }
 
   @Override
-  protected void channelRead0(ChannelHandlerContext ctx, ByteBuf bytes) {
-    if (bytes.isReadable() && !outputEnded) {
-      received.add(ByteString.copyFrom(bytes.nioBuffer()));
+  public void channelReadComplete(ChannelHandlerContext ctx) {
+    readAhead();
+  }
+
+  @Override
+  protected synchronized void channelRead0(ChannelHandlerContext ctx, ByteBuf bytes) {
+    if (!outputEnded) {
+      received = received.concat(ByteString.copyFrom(bytes.nioBuffer()));
+      notifyAll();
     }
   }
 
@@ -79,9 +97,9 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
     ctx.fireChannelInactive();
   }
 
-  private void endInput() {
+  private synchronized void endInput() {
     inputEnded = true;
-    received.add(ByteString.EMPTY);
+    notifyAll();
     if (outputEnded) {
       hangUp();
     }
@@ -93,7 +111,7 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
     channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> endOutput());
   }
 
-  private void endOutput() {
+  private synchronized void endOutput() {
     outputEnded = true;
     if (inputEnded) {
       hangUp();

@@ -24,10 +24,11 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /// `/containers`: this node's containers, both those of tasks and one-off ones.
@@ -35,6 +36,28 @@ final class ContainerRoutes {
   private static final Duration STATS_PERIOD = Duration.ofSeconds(1);
   private static final Response DONE = new Response.Empty(204);
   private static final Response UNCHANGED = new Response.Empty(304);
+
+  /// Without these routes, Docker's client would say that the container doesn't exist.
+  private static final Map<String, String> UNSUPPORTED =
+      Map.of(
+          "GET /containers/{id}/archive",
+          "cp",
+          "PUT /containers/{id}/archive",
+          "cp",
+          "GET /containers/{id}/changes",
+          "diff",
+          "GET /containers/{id}/export",
+          "export",
+          "POST /containers/{id}/pause",
+          "pause",
+          "POST /containers/{id}/unpause",
+          "unpause",
+          "POST /containers/{id}/rename",
+          "rename",
+          "POST /containers/{id}/update",
+          "update",
+          "POST /commit",
+          "commit");
 
   private final LocalContainers containers;
   private final LocalNode node;
@@ -56,6 +79,20 @@ final class ContainerRoutes {
   }
 
   List<Route> routes() {
+    var routes = new ArrayList<>(supported());
+    UNSUPPORTED.forEach(
+        (operation, command) -> {
+          var words = operation.split(" ", 2);
+          routes.add(
+              Route.of(
+                  words[0],
+                  words[1],
+                  _ -> Response.error(501, "Skein does not support \"docker " + command + "\"")));
+        });
+    return routes;
+  }
+
+  private List<Route> supported() {
     return List.of(
         Route.of("GET", "/containers/json", this::list),
         Route.of("POST", "/containers/create", this::create),
@@ -262,13 +299,9 @@ final class ContainerRoutes {
               }
             }
             before = now;
-            pause();
+            LockSupport.parkNanos(STATS_PERIOD.toNanos());
           }
         });
-  }
-
-  private static void pause() throws InterruptedException {
-    var _ = new CountDownLatch(1).await(STATS_PERIOD.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /// Null once the container is removed.

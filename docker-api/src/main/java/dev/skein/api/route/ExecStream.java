@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /// Connects a client with a command, or with a container's main process. Either side waits while
@@ -31,6 +32,9 @@ final class ExecStream {
 
   /// Only a write shows whether a client that closed its sending side is still there.
   private static final int PROBE_SECONDS = 3;
+
+  /// A command that writes more for a client that has gone is killed, as `yes | head` would be.
+  private static final int DROPPED_BYTES_MAX = 4 << 20;
 
   private final ExecBlockingV2Stub stub;
   private final ExecRun run;
@@ -113,11 +117,14 @@ final class ExecStream {
   }
 
   private static Response.Sink forgiving(Response.Sink sink) {
+    var dropped = new AtomicLong();
     return bytes -> {
       try {
         sink.write(bytes);
       } catch (IOException clientGone) {
-        // The command goes on without a reader.
+        if (dropped.addAndGet(bytes.length) > DROPPED_BYTES_MAX) {
+          throw clientGone;
+        }
       }
     };
   }

@@ -34,7 +34,10 @@ final class Inventory {
   }
 
   List<Route> routes() {
-    return List.of(Route.of("GET", "/system/df", _ -> diskUsage(node.requireLocal())));
+    return List.of(
+        Route.of("GET", "/system/df", _ -> diskUsage(node.requireLocal())),
+        // `docker system prune` ends with the build cache, and Skein has none.
+        Route.of("POST", "/build/prune", _ -> Response.json(new JsonObject())));
   }
 
   private Response diskUsage(Channel local) throws StatusException {

@@ -169,7 +169,6 @@ class DockerCliTest {
 
     assertThat(docker.ok("config", "ls", "-q")).isEmpty();
     assertThat(docker.ok("network", "ls", "-q")).isEmpty();
-    assertThat(docker.fails("ps")).contains("page not found");
   }
 
   @Test

@@ -216,7 +216,7 @@ final class CertificateRenewer implements AutoCloseable {
     if (clock.instant().plus(ROOT_NOTICE).isAfter(end)) {
       LOG.warn(
           "the swarm's root certificate expires on {}: its nodes go on with it, but programs that"
-              + " check its date will refuse it; a new swarm has a new one",
+              + " check its date will refuse it; run \"skein swarm ca --rotate\"",
           end);
     }
   }

@@ -16,6 +16,7 @@ import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.WrappingKey;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
@@ -75,6 +76,11 @@ final class LocalManager {
   /// Whether the manager belongs to the group. It starts before the group adds it.
   boolean serves() {
     return running != null && record.get().getRole() == NodeRole.NODE_ROLE_MANAGER;
+  }
+
+  /// Whether the data keys are on disk. They are deleted after the state.
+  boolean hasKeys() {
+    return Files.exists(files.keys());
   }
 
   /// Whether the group has removed the running manager.

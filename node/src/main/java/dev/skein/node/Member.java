@@ -140,7 +140,9 @@ final class Member implements AutoCloseable {
   void follow() throws IOException {
     var certified = tls.identity().subject().role() == NodeRole.NODE_ROLE_MANAGER;
     var dismissed = manager.isRemoved() || (!certified && isSurelyWorker());
-    if (manager.running() != null && dismissed) {
+    // A demotion that a crash interrupted leaves state without a manager.
+    var abandoned = !certified && hasLeftGroup() && manager.hasKeys();
+    if (abandoned || (manager.running() != null && dismissed)) {
       LOG.info("this node is no manager any more");
       manager.retire();
       if (certified || identityStore.unlockKey() != null) {
@@ -157,8 +159,12 @@ final class Member implements AutoCloseable {
   /// Whether this node's record or the managers say that it is a worker. Its certificate alone may
   /// be an old copy, and the manager's state must not be lost for that.
   private boolean isSurelyWorker() {
+    return !manager.serves() || hasLeftGroup();
+  }
+
+  private boolean hasLeftGroup() {
     var node = lastSeen;
-    return !manager.serves() || (demoted() && node != null && !node.hasManagerStatus());
+    return demoted() && node != null && !node.hasManagerStatus();
   }
 
   private boolean demoted() {

@@ -246,7 +246,7 @@ public final class WorkerNode implements AutoCloseable {
   /// Tells the managers which root certificates this node trusts, PEM.
   public void trusts(String roots) {
     describer.trusts(roots);
-    var _ = agent.thenAccept(present -> present.describe(description()));
+    var _ = agent.thenAccept(_ -> describeAnew());
   }
 
   /// This node's description for the managers.

@@ -91,11 +91,11 @@ final class KeyRotationStoryTest {
     }
   }
 
-  /// An election on a starved machine may cost calls; only a rotation without one is judged.
+  /// An election on a starved machine may cost calls; the rotation is then repeated.
   private void rotateUnderLoad() throws Exception {
     var failures =
         Await.value(
-            "a rotation without an election",
+            "a rotation that no election disturbs",
             SOON,
             () -> {
               var elections = elections();
@@ -109,7 +109,9 @@ final class KeyRotationStoryTest {
                   over.set(true);
                 }
               }
-              return elections() == elections ? Optional.of(failed) : Optional.empty();
+              return failed.isEmpty() || elections() == elections
+                  ? Optional.of(failed)
+                  : Optional.empty();
             });
     assertThat(failures).isEmpty();
   }
@@ -180,7 +182,11 @@ final class KeyRotationStoryTest {
   void theLockFollowsTheRoleAndTheSetting() throws Exception {
     cli.ok("node", "demote", "m2");
     Await.until("m2 needs no key", SOON, () -> assertThat(store(m2).isLocked()).isFalse());
-    assertThat(m2.data().resolve("data-keys")).doesNotExist();
+    var keys = m2.data().resolve("data-keys");
+    assertThat(keys).doesNotExist();
+    Files.writeString(keys, "left by a crash");
+    cli.ok("node", "update", "--label-add", "n=last", "m2");
+    Await.until("m2 finishes its demotion", SOON, () -> assertThat(keys).doesNotExist());
 
     cli.ok("swarm", "update", "--autolock=false");
     assertThat(store(m1).isLocked()).isFalse();

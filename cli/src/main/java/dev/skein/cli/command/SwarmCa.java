@@ -88,10 +88,11 @@ final class SwarmCa {
       List<String> behind = new ArrayList<>();
       for (JsonElement node : client.list("/nodes")) {
         boolean down = Json.text(node, "Status.State").equals("down");
-        // After the rotation, a node that is down has its new certificate.
-        if ((rotating || !down)
-            && !Json.text(node, "Description.TLSInfo.TrustRoot")
-                .equals(Json.text(swarm, "TLSInfo.TrustRoot"))) {
+        String roots = Json.text(node, "Description.TLSInfo.TrustRoot");
+        // After the rotation, a node that is down has its new certificate. Older programs report
+        // no roots.
+        if ((rotating || (!down && !roots.isEmpty()))
+            && !roots.equals(Json.text(swarm, "TLSInfo.TrustRoot"))) {
           behind.add(
               Json.text(node, "Description.Hostname")
                   + (down ? " (down: start or remove it)" : ""));

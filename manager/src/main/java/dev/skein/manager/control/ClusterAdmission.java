@@ -80,8 +80,7 @@ final class ClusterAdmission {
     }
   }
 
-  /// Begins a rotation if the spec counts one more. The count never falls: clients may leave it
-  // out.
+  /// Begins a rotation if the spec counts one more. The count never falls: clients may omit it.
   private void rotateRoot(ClusterState state, Cluster.Builder cluster, Instant now)
       throws Rejection {
     var before = Lookup.cluster(state).getSpec().getCaConfig().getForceRotate();

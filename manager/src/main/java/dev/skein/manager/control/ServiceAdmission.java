@@ -274,17 +274,18 @@ final class ServiceAdmission {
         before.getName(), before.getTaskTemplate().getContainerSpec().getImage());
   }
 
-  /// Applies a user's update. A paused update resumes. A change without a new revision, made during
-  /// an update, belongs to that update: a rollback undoes both. So does any change during a
-  /// rotation: a stack is deployed file by file, then service by service.
+  /// Applies a user's update. A paused update resumes. A rotation, or a change without a new
+  /// revision, made during an update belongs to that update: a rollback undoes both. So does any
+  /// change during a rotation: a stack is deployed file by file, then service by service.
   private static Service updated(
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var updated = replaced(service, spec, now);
     var sameRevision = updated.getSpecVersion() == service.getSpecVersion();
+    var present = service.getSpec().getTaskTemplate();
     var belongs =
         sameRevision
-            || FileReference.isRotation(
-                service.getPreviousSpec().getTaskTemplate(), service.getSpec().getTaskTemplate());
+            || FileReference.isRotation(present, spec.getTaskTemplate())
+            || FileReference.isRotation(service.getPreviousSpec().getTaskTemplate(), present);
     if (!(belongs && service.hasPreviousSpec() && isUnderWay(state, service))) {
       updated.setPreviousSpec(service.getSpec()).setPreviousSpecVersion(service.getSpecVersion());
     }

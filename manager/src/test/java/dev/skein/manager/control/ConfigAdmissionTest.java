@@ -81,7 +81,7 @@ final class ConfigAdmissionTest {
   }
 
   @Test
-  void aRollbackUndoesARotationTogetherWithTheChangesMadeDuringIt() throws Rejection {
+  void aRollbackUndoesOverlappingRotationsAndUpdatesTogether() throws Rejection {
     commit(create(using("motd")));
     commit(List.of(ChangeSets.create(Specs.task("t1", "s1", 1, "", TaskState.TASK_STATE_PENDING))));
     rotate("v2", "two");
@@ -92,10 +92,11 @@ final class ConfigAdmissionTest {
         admit(
             new Mutation.UpdateService(
                 UpdateServiceRequest.newBuilder().setRef("web").setSpec(changed).build(), NOW)));
+    rotate("v4", "four");
 
     assertThat(Lookup.service(store.state(), "web").getPreviousSpec())
         .isEqualTo(using("motd").build());
-    assertThat(versions()).containsExactly("v1", "v3");
+    assertThat(versions()).containsExactly("v1", "v4");
   }
 
   @Test

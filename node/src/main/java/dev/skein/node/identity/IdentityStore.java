@@ -53,8 +53,7 @@ public final class IdentityStore {
     this.guardsState = guardsState;
   }
 
-  /// Replaces the identity durably, sealed if it has an unlock key. Only the owner can read the
-  // file.
+  /// Replaces the identity durably, sealed if it has an unlock key. Only the owner can read it.
   public synchronized void save(Identity identity) throws IOException {
     var text =
         Pem.encode(Pem.PRIVATE_KEY, identity.key().getEncoded())

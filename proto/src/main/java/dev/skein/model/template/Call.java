@@ -130,7 +130,11 @@ record Call(Evaluation run, List<JsonElement> arguments) {
     return result(value.substring(from, to));
   }
 
+  /// `join LIST SEPARATOR` as in Docker's `--format`, or `join SEPARATOR A B...` as in its configs.
   private JsonElement join() {
+    if (arguments.size() > 2 && !argument(0).isJsonArray()) {
+      return result(run.join(arguments.subList(1, arguments.size()), text(0)));
+    }
     require(argument(0).isJsonArray(), "can't join " + text(0) + ": it is not a list");
     return result(run.join(argument(0).getAsJsonArray(), text(1)));
   }

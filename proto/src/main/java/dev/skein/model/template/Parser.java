@@ -307,8 +307,11 @@ final class Parser {
       }
       if (c == '\\' && quote == '"' && at < source.length()) {
         c = source.charAt(at++);
-        int escape = "ntr".indexOf(c);
-        c = escape < 0 ? c : "\n\t\r".charAt(escape);
+        int escape = "ntr\\\"".indexOf(c);
+        if (escape < 0) {
+          throw error("unknown escape \\" + c, at - 2);
+        }
+        c = "\n\t\r\\\"".charAt(escape);
       }
       text.append(c);
     }

@@ -51,6 +51,8 @@ public final class AgentCore {
   private boolean meshChanged;
   private String sessionId = "";
   private long appliedSequence;
+  // Waits for a session, whose hello may be on its way with an older description.
+  private @Nullable NodeDescription unsent;
 
   /// @param knownMesh the mesh table from the journal
   public AgentCore(List<MeshService> knownMesh) {
@@ -80,6 +82,7 @@ public final class AgentCore {
   /// @param description this node's description
   /// @param addr host without port where others reach this node
   public AgentHello hello(NodeDescription description, String addr) {
+    unsent = null;
     var hello =
         AgentHello.newBuilder()
             .setDescription(description)
@@ -160,11 +163,7 @@ public final class AgentCore {
           send(AgentMessage.newBuilder().setStats(stats).build());
         }
       }
-      case AgentEvent.Described(var description) -> {
-        if (accepted) {
-          send(AgentMessage.newBuilder().setDescription(description).build());
-        }
-      }
+      case AgentEvent.Described(var description) -> unsent = description;
       case AgentEvent.StopAll() -> {
         stopping = true;
         if (accepted) {
@@ -386,6 +385,10 @@ public final class AgentCore {
                     var task = tasks.get(endpoint.getTaskId());
                     return task != null && isDead(task);
                   })));
+    }
+    if (accepted && unsent != null) {
+      send(AgentMessage.newBuilder().setDescription(unsent).build());
+      unsent = null;
     }
     var report = accepted ? reports.next(now) : null;
     if (report != null) {

@@ -25,8 +25,7 @@ final class FileContents {
   }
 
   /// @param env the task's environment
-  /// @throws RuntimeRejection if the file is gone or its template fails; the message holds no
-  // secret
+  /// @throws RuntimeRejection if the file is gone or its template fails; it shows no secret
   ByteString of(FileReference reference, Map<String, String> env) throws RuntimeRejection {
     var file = files.get(reference.id());
     if (file == null) {

@@ -2,6 +2,7 @@ package dev.skein.worker.secret;
 
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -38,7 +39,7 @@ public final class MemoryDirectories {
   Path create(String taskId) throws IOException {
     remove(taskId);
     for (var base : candidates) {
-      if (isUsable(base) && IN_MEMORY.contains(Files.getFileStore(base).type())) {
+      if (isUsable(base) && hasMemory(Files.getFileStore(base))) {
         // Fails if another user has taken the name.
         return Files.createDirectory(
             base.resolve(prefix + taskId),
@@ -46,7 +47,12 @@ public final class MemoryDirectories {
       }
     }
     throw new IOException(
-        "secrets and configs need a writable tmpfs: mount one at one of " + candidates);
+        "secrets and configs need a writable tmpfs with a tenth free, at one of " + candidates);
+  }
+
+  /// Leaves the last tenth to others: containerd and systemd fail when `/run` is full.
+  private static boolean hasMemory(FileStore store) throws IOException {
+    return IN_MEMORY.contains(store.type()) && store.getUsableSpace() >= store.getTotalSpace() / 10;
   }
 
   void remove(String taskId) throws IOException {

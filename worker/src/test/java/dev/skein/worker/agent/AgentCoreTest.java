@@ -107,6 +107,18 @@ final class AgentCoreTest {
   }
 
   @Test
+  void aDescriptionThatChangesAfterTheHelloIsSentOnceTheSessionIsAccepted() {
+    var _ = core.hello(NodeDescription.getDefaultInstance(), "10.0.0.1");
+    var newer = NodeDescription.newBuilder().setHostname("newer").build();
+    on(new AgentEvent.Described(newer));
+    assertThat(sent()).isEmpty();
+
+    accepted("s1");
+    on(new AgentEvent.Tick());
+    assertThat(sent()).extracting(AgentMessage::getDescription).containsExactly(newer);
+  }
+
+  @Test
   void stepsBetweenTwoAcknowledgementsAreReportedAsTheLatest() {
     accepted("one");
     assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));

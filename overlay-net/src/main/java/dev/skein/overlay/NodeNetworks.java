@@ -30,7 +30,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
@@ -53,10 +52,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final Support support;
   private final Fabric fabric;
   private final Thread keeper;
-
-  /// Fair, so that many starts don't hold up an update.
-  private final ReentrantLock kernel = new ReentrantLock(true);
-
+  private final Object reconnecting = new Object();
   private final Semaphore work = new Semaphore(0);
   private final Set<String> unclaimed = ConcurrentHashMap.newKeySet();
   private final AtomicReference<@Nullable Runnable> unanswered = new AtomicReference<>();
@@ -164,22 +160,18 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   ///
   /// @throws NetworkRejection if it has no namespace of its own, or can't join one of them
   public Attachment reconnect(String id, List<NetworkAttachment> networks) throws NetworkRejection {
-    kernel.lock();
-    try {
+    synchronized (reconnecting) {
       var sandbox =
           fabric
               .sandbox(id)
               .orElseThrow(
                   () -> new NetworkRejection("container " + id + " has no network of its own"));
       return build(id, sandbox.record(), networks);
-    } finally {
-      kernel.unlock();
     }
   }
 
   private Attachment build(String id, SandboxRecord before, List<NetworkAttachment> networks)
       throws NetworkRejection {
-    kernel.lock();
     try {
       return attachment(
           fabric.build(
@@ -188,8 +180,6 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       throw e;
     } catch (IOException | IllegalArgumentException e) {
       throw new NetworkRejection("cannot make the network: " + e.getMessage());
-    } finally {
-      kernel.unlock();
     }
   }
 
@@ -307,10 +297,10 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
         var now = nanoTime.getAsLong();
         if (now - renewAt >= 0) {
           renewAt = now + KEY_PERIOD.toNanos();
-          locked(this::renewKey);
+          renewKey();
         }
         var repair = now - repairAt >= 0;
-        locked(() -> converge(repair));
+        converge(repair);
         if (repair) {
           repairAt = nanoTime.getAsLong() + REPAIR_PERIOD.toNanos();
         }
@@ -342,15 +332,6 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  private void locked(Runnable change) {
-    kernel.lock();
-    try {
-      change.run();
-    } finally {
-      kernel.unlock();
-    }
-  }
-
   /// Finishes the pending removals and stops the name servers.
   @Override
   public void close() {
@@ -361,7 +342,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    locked(fabric::follow);
-    locked(fabric::stopServing);
+    fabric.follow();
+    fabric.stopServing();
   }
 }

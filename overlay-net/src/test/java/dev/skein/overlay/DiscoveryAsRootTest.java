@@ -7,10 +7,12 @@ import static dev.skein.overlay.Hosts.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -79,6 +81,14 @@ final class DiscoveryAsRootTest {
     await("the upstream's answer", () -> dig(open, "example.org").equals(List.of("203.0.113.7")));
     assertThat(dig(open, "+tcp example.org")).containsExactly("203.0.113.7");
     assertThat(closed.run("dig", "@127.0.0.11", "example.org")).contains("SERVFAIL");
+
+    // Nothing answers at the node's address, so only the second server of --dns can.
+    Files.writeString(host.place.resolverFile(), "nameserver " + host.address());
+    var servers = List.of(host.address(), Hosts.STRANGER);
+    var request = new AttachRequest("c", Mode.BRIDGE, List.of(), List.of(), false, servers);
+    var own = hosts.serve(host.attach(request), "c");
+    assertThat(dig(own, "example.org example.org +tcp")).hasSize(2).containsOnly("203.0.113.7");
+    assertThat(dig(open, "example.org")).isEmpty();
   }
 
   @Test

@@ -37,6 +37,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -85,10 +86,12 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
     return resource;
   }
 
-  private Namespace namespace(String name) throws IOException {
+  Namespace namespace(String name) throws IOException {
     var namespace = Namespace.create(directory.resolve(name));
     cleanup.push(namespace::delete);
     namespace.ip(List.of("link set lo up"));
+    // A new namespace inherits the machine's setting.
+    namespace.sysctl("net.ipv4.ip_forward", "0");
     return namespace;
   }
 
@@ -189,7 +192,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
     final Underlay place;
     NodeNetworks networks;
     private final String wireGuard;
-    private final List<String> tasks = new ArrayList<>();
+    private final List<String> tasks = new CopyOnWriteArrayList<>();
 
     private Host(Underlay place, String wireGuard) {
       this.place = place;
@@ -248,8 +251,12 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
 
     Attachment attach(String id, Mode mode, List<NetworkAttachment> joined, PortConfig... ports)
         throws IOException {
-      tasks.add(id);
-      return networks.attach(new AttachRequest(id, mode, joined, List.of(ports), false, List.of()));
+      return attach(new AttachRequest(id, mode, joined, List.of(ports), false, List.of()));
+    }
+
+    Attachment attach(AttachRequest request) throws IOException {
+      tasks.add(request.id());
+      return networks.attach(request);
     }
 
     void leave() {

@@ -105,6 +105,7 @@ final class RepairAsRootTest {
     assertThat(host.own().links()).isEqualTo(links);
     assertThat(host.own().run("nft", "list", "ruleset")).isEqualTo(rules);
     assertThat(host.own().run("ss", "-lun")).doesNotContain("4789");
+    assertThat(host.own().run("cat", "/proc/sys/net/ipv4/ip_forward")).isEqualTo("0\n");
   }
 
   @Test

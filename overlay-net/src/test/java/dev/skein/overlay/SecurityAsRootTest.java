@@ -2,6 +2,7 @@ package dev.skein.overlay;
 
 import static dev.skein.overlay.Hosts.await;
 import static dev.skein.overlay.Hosts.get;
+import static dev.skein.overlay.Hosts.isCutOff;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -101,6 +102,35 @@ final class SecurityAsRootTest {
       assertThat(injects(other, 4097, victim, "0a000102")).as(other.toString()).isFalse();
     }
     await("a member's packet", () -> injects(member.own(), 4097, victim, "0a000102"));
+  }
+
+  @Test
+  void theHostRoutesForItsNeighboursOnlyIfItsAdministratorWantsThat() throws IOException {
+    var host = hosts.host();
+    var behind = hosts.serve(hosts.namespace("behind"), "behind");
+    host.own()
+        .ip(
+            List.of(
+                "link add eth1 up type veth peer name eth0 netns " + behind.file(),
+                "address add 10.7.0.1/24 dev eth1"));
+    behind.ip(
+        List.of(
+            "link set eth0 up",
+            "address add 10.7.0.2/24 dev eth0",
+            "route add default via 10.7.0.1"));
+    hosts.wire.ip(List.of("route add default via " + host.address()));
+    var task = hosts.serve(host.attach("a", Mode.BRIDGE, List.of()), "a");
+
+    assertThat(get(task, "10.7.0.2")).startsWith("behind");
+    assertThat(isCutOff(hosts.wire, "10.7.0.2")).isTrue();
+    host.own().nft("flush ruleset");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    assertThat(isCutOff(hosts.wire, "10.7.0.2")).isTrue();
+    host.own().sysctl("net.ipv4.ip_forward", "1");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    assertThat(get(hosts.wire, "10.7.0.2")).startsWith("behind");
+    host.leave();
+    assertThat(get(hosts.wire, "10.7.0.2")).startsWith("behind");
   }
 
   /// Whether a datagram in a hand-made VXLAN packet to the first host reaches its task.

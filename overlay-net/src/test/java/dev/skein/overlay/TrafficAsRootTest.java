@@ -13,7 +13,10 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -152,6 +155,38 @@ final class TrafficAsRootTest {
     assertThat(get(shell, dig(shell, "db").getFirst())).isEqualTo("db 10.0.1.3");
     host.networks.reconnect("shell", List.of());
     assertThat(isCutOff(shell, "10.0.1.2")).isTrue();
+  }
+
+  @Test
+  void tasksComeAndGoAtTheSameTimeAndDuringRepairs() throws Exception {
+    hosts.network("net", "10.0.1.0/24");
+    hosts.service("net", "db", "10.0.1.9");
+    hosts.host().task("db", "net", "10.0.1.2/24");
+    var host = hosts.host();
+    var lives = new ArrayList<Callable<String>>();
+    for (var i = 10; i < 22; i++) {
+      var id = "web." + i;
+      var joined = List.of(host.allocate(id, "net", "10.0.1." + i + "/24"));
+      lives.add(
+          () -> {
+            host.attach(id, Mode.OVERLAY, joined);
+            host.networks.detach(id);
+            host.attach(id, Mode.OVERLAY, joined, port(Protocol.PROTOCOL_TCP));
+            return id;
+          });
+    }
+
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var started = lives.stream().map(threads::submit).toList();
+      hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      for (var each : started) {
+        var id = each.get();
+        var attached = host.networks.ownNetwork(id).orElseThrow();
+        assertThat(get(hosts.serve(attached, id), "10.0.1.9")).startsWith("db");
+        assertThat(get(hosts.wire, host.address(), attached.ports().getFirst().getPublishedPort()))
+            .startsWith(id);
+      }
+    }
   }
 
   private static PortConfig port(Protocol protocol) {

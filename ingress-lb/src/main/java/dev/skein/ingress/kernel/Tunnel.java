@@ -2,6 +2,7 @@ package dev.skein.ingress.kernel;
 
 import dev.skein.overlay.kernel.Firewall;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Router;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.util.ArrayList;
@@ -80,7 +81,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
         "net.ipv4.conf." + LINK + ".rp_filter",
         Sysctl.read(host, "ipv4/conf/all/rp_filter") == 0 ? "0" : "2");
     // A node without tasks forwards too.
-    host.sysctl("net.ipv4.ip_forward", "1");
+    Router.repair(host);
     Firewall.open(host, LINK);
   }
 
@@ -94,6 +95,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
       commands.add("link delete " + LINK);
     }
     host.ip(commands);
+    Router.release(host);
   }
 
   private int mtu() throws IOException {

@@ -41,8 +41,8 @@ public record Namespace(Path file) {
     Files.write(file, new byte[0]);
     return onOwnThread(
         () -> {
-          NamespaceCalls.unshare();
-          NamespaceCalls.pin(file);
+          SystemCalls.unshare();
+          SystemCalls.pin(file);
           return namespace;
         });
   }
@@ -60,7 +60,7 @@ public record Namespace(Path file) {
   /// and socket.
   public void delete() throws IOException {
     if (exists()) {
-      NamespaceCalls.unpin(file);
+      SystemCalls.unpin(file);
     }
     Files.deleteIfExists(file);
   }
@@ -75,7 +75,7 @@ public record Namespace(Path file) {
     DatagramChannel.open().close();
     return onOwnThread(
         () -> {
-          NamespaceCalls.enter(file);
+          SystemCalls.enter(file);
           return action.run();
         });
   }

@@ -1,4 +1,4 @@
-/// Drives the kernel's network: namespaces, and `ip`, `bridge` and `nft` in them.
+/// Drives the kernel's network: namespaces, and netlink, `ip`, `bridge` and `nft` in them.
 @NullMarked
 package dev.skein.overlay.kernel;
 

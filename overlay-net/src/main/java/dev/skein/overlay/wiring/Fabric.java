@@ -1,8 +1,8 @@
 package dev.skein.overlay.wiring;
 
-import com.google.gson.JsonParseException;
 import com.google.protobuf.ByteString;
 import dev.skein.overlay.kernel.Firewall;
+import dev.skein.overlay.kernel.Router;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.SandboxRecord;
@@ -16,9 +16,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executors;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /// namespace to the last. The node's directory is made first and removed last, so the next daemon
 /// finds whatever a crash left.
 ///
-/// Methods that change the kernel block and must be called one at a time; the others say so.
+/// One thread at a time calls the methods that don't say "thread-safe". Changes block.
 public final class Fabric {
 
   private static final Logger LOG = LoggerFactory.getLogger(Fabric.class);
@@ -36,8 +39,12 @@ public final class Fabric {
   /// Tasks whose own rules one repair checks; they take turns, because each costs a process.
   private static final int TASK_CHECKS = 4;
 
-  /// Tasks whose rules change at the same time; `nft` spends much of its time waiting.
+  /// Tasks that change at the same time; `nft` and `ip` spend much of their time waiting.
   private static final int TASKS_AT_ONCE = 8;
+
+  /// Guards the links and the files. Rules take far longer, so they have locks of their own, which
+  /// come after this one. Fair, so that many starts don't hold up an update.
+  private final ReentrantLock wiring = new ReentrantLock(true);
 
   private final Underlay node;
   private final Supplier<NetworkTable> table;
@@ -113,7 +120,7 @@ public final class Fabric {
 
   /// Makes a WireGuard key, which is used once the table has it.
   public void renewKey() {
-    attempt("WireGuard key", wireGuard::renew);
+    attempt("WireGuard key", () -> locked(wireGuard::renew));
   }
 
   /// Leaves a task's namespace for the next change to remove; false if it has none. Thread-safe.
@@ -125,49 +132,121 @@ public final class Fabric {
   }
 
   /// Makes a task's namespace, or changes its networks. Adds the uplink if it needs one.
+  /// Thread-safe for different tasks.
   public Sandbox build(String taskId, SandboxRecord wanted) throws IOException {
-    // An ended task may still hold the address that this one gets.
+    var known = sandbox(taskId);
+    var sandbox = known.orElseGet(() -> new Sandbox(node, taskId));
+    if (known.isEmpty()) {
+      locked(() -> create(sandbox));
+    }
+    locked(() -> save(sandbox, wanted));
+    // The rules come before the links that they guard.
+    applyHostRules(false);
+    locked(() -> plug(sandbox, known.isPresent()));
+    sandbox.serve(table, false);
+    return sandbox;
+  }
+
+  private void create(Sandbox sandbox) throws IOException {
+    // A container that starts again has the id of its earlier namespace.
     removeReleased();
     if (!Files.exists(node.directory())) {
       Files.createDirectories(node.directory());
       Files.setPosixFilePermissions(node.directory(), PosixFilePermissions.fromString("rwx------"));
       attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
-    var sandbox = sandboxes.computeIfAbsent(taskId, id -> new Sandbox(node, id));
-    if (!sandbox.namespace().exists()) {
-      sandbox.create();
-    }
+    sandboxes.put(sandbox.id(), sandbox);
+    sandbox.create();
+  }
+
+  private void save(Sandbox sandbox, SandboxRecord wanted) throws IOException {
+    // An ended task may still hold the address that this one gets.
+    removeReleased();
+    requireAttached(sandbox);
     var record = wanted.toBuilder();
     if (wanted.getUplink() == 0 && (Uplinks.leadsOut(wanted) || wanted.getPortsCount() > 0)) {
       record.setUplink(
-          uplinks.freeNumber(taskId, records().stream().map(SandboxRecord::getUplink).toList()));
+          uplinks.freeNumber(
+              sandbox.id(), records().stream().map(SandboxRecord::getUplink).toList()));
     }
     sandbox.save(record.build());
+    store(table.get());
+  }
+
+  private void plug(Sandbox sandbox, boolean hadLinks) throws IOException {
+    requireAttached(sandbox);
     var now = table.get();
-    store(now);
-    // The rules come before the links that they guard.
-    rules.apply(HostRules.of(node, now, records()));
-    bridges.prune(sandboxes.values(), now);
+    if (hadLinks) {
+      bridges.prune(sandboxes.values(), now);
+    }
     connect(sandbox, now);
-    if (record.getUplink() != 0) {
+    if (sandbox.record().getUplink() != 0) {
       uplinks.plug(sandbox);
     }
-    sandbox.serve(table, false);
-    return sandbox;
+  }
+
+  private void requireAttached(Sandbox sandbox) throws IOException {
+    if (!sandbox.equals(sandboxes.get(sandbox.id()))) {
+      throw new IOException("the task has ended");
+    }
+  }
+
+  /// One transaction serves all tasks that have waited for it.
+  ///
+  /// @param check whether to compare the rules with the kernel's
+  private void applyHostRules(boolean check) throws IOException {
+    synchronized (rules) {
+      if (isUnused()) {
+        return;
+      }
+      var chains = HostRules.of(node, table.get(), records());
+      if (check) {
+        rules.repair(chains);
+      } else {
+        rules.apply(chains);
+      }
+    }
   }
 
   private void connect(Sandbox sandbox, NetworkTable now) throws IOException {
     try {
       bridges.connect(sandbox, now);
     } catch (IOException e) {
-      // Somebody may have changed the switch since the last repair.
+      // Somebody may have changed the switch since the last repair, or a removed network still has
+      // the VXLAN id.
       bridges.forget();
+      bridges.prune(sandboxes.values(), now);
       bridges.connect(sandbox, now);
     }
   }
 
   /// Applies what has changed. A part that fails holds up no other; see [#problems].
   public void follow() {
+    serve(rewire(false), false);
+  }
+
+  /// Makes the links follow the table, and returns the tasks that have a namespace.
+  ///
+  /// @param check whether to compare the links with the kernel's
+  private List<Sandbox> rewire(boolean check) {
+    wiring.lock();
+    try {
+      if (check) {
+        bridges.forget();
+        uplinks.forget();
+      }
+      followLinks();
+      var all = List.copyOf(sandboxes.values());
+      if (check && !all.isEmpty()) {
+        attempt("uplinks", () -> repairUplinks(all));
+      }
+      return all;
+    } finally {
+      wiring.unlock();
+    }
+  }
+
+  private void followLinks() {
     if (!Files.exists(node.directory())) {
       return;
     }
@@ -178,16 +257,20 @@ public final class Fabric {
       attempt("removal", this::remove);
       return;
     }
-    attempt("host rules", () -> rules.apply(HostRules.of(node, now, records())));
+    attempt("host rules", () -> applyHostRules(false));
     attempt("switch", () -> bridges.prune(sandboxes.values(), now));
     for (var sandbox : sandboxes.values()) {
       attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
     }
+  }
+
+  private void serve(List<Sandbox> tasks, boolean check) {
+    inParallel(tasks, task -> attempt(part(task) + ", rules", () -> task.serve(table, check)));
+  }
+
+  private static void inParallel(List<Sandbox> tasks, Consumer<Sandbox> change) {
     try (var threads = Executors.newFixedThreadPool(TASKS_AT_ONCE, Thread.ofVirtual().factory())) {
-      for (var sandbox : sandboxes.values()) {
-        threads.execute(
-            () -> attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, false)));
-      }
+      tasks.forEach(task -> threads.execute(() -> change.accept(task)));
     }
   }
 
@@ -199,26 +282,21 @@ public final class Fabric {
 
   /// Like [#follow], but compares with the kernel, and so restores what others have changed.
   public void repair() {
-    bridges.forget();
-    follow();
-    var all = List.copyOf(sandboxes.values());
+    var all = rewire(true);
+    serve(all, false);
     if (!all.isEmpty()) {
-      attempt("host rules", () -> rules.repair(HostRules.of(node, table.get(), records())));
+      attempt("host rules", () -> applyHostRules(true));
       attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
-      attempt("uplinks", () -> repairUplinks(all));
     }
-    for (var i = 0; i < Math.min(TASK_CHECKS, all.size()); i++) {
-      turn = (turn + 1) % all.size();
-      var sandbox = all.get(turn);
-      attempt(part(sandbox) + ", rules", () -> sandbox.serve(table, true));
+    if (all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent())) {
+      attempt("forwarding", () -> Router.repair(node.host()));
     }
+    turn = turn + TASK_CHECKS < all.size() ? turn + TASK_CHECKS : 0;
+    serve(all.stream().skip(turn).limit(TASK_CHECKS).toList(), true);
   }
 
   private void repairUplinks(List<Sandbox> all) throws IOException {
     var routed = uplinks.routed();
-    if (!routed.isEmpty()) {
-      node.host().sysctl("net.ipv4.ip_forward", "1");
-    }
     for (var sandbox : all) {
       if (!sandbox.uplinkAddress().map(routed::contains).orElse(true)) {
         attempt(part(sandbox) + ", uplink", () -> uplinks.plug(sandbox));
@@ -238,14 +316,20 @@ public final class Fabric {
   }
 
   private void removeReleased() {
-    for (var sandbox : List.copyOf(released)) {
-      // A container that was started again has taken over what could not be removed.
-      if (sandboxes.containsKey(sandbox.id())
-          || attempt(part(sandbox) + ", removal", sandbox::delete)) {
-        released.remove(sandbox);
-        bridges.unplugged(sandbox);
-        problems.keySet().removeIf(part -> part.startsWith(part(sandbox) + ","));
-      }
+    var gone = ConcurrentHashMap.<Sandbox>newKeySet();
+    inParallel(
+        List.copyOf(released),
+        sandbox -> {
+          // A container that was started again has taken over what could not be removed.
+          if (sandboxes.containsKey(sandbox.id())
+              || attempt(part(sandbox) + ", removal", sandbox::delete)) {
+            gone.add(sandbox);
+          }
+        });
+    for (var sandbox : gone) {
+      released.remove(sandbox);
+      bridges.unplugged(sandbox);
+      problems.keySet().removeIf(part -> part.startsWith(part(sandbox) + ","));
     }
   }
 
@@ -255,9 +339,12 @@ public final class Fabric {
       sandbox.delete();
     }
     bridges.prune(List.of(), NetworkTable.EMPTY);
-    rules.delete();
+    synchronized (rules) {
+      rules.delete();
+    }
     if (uplinks.present().isEmpty()) {
       Firewall.close(node.host(), Uplinks.PREFIX);
+      Router.release(node.host());
     }
     stored = NetworkTable.EMPTY;
     for (var file : files()) {
@@ -276,12 +363,22 @@ public final class Fabric {
     return "task " + sandbox.id();
   }
 
+  private void locked(Step step) throws IOException {
+    wiring.lock();
+    try {
+      step.run();
+    } finally {
+      wiring.unlock();
+    }
+  }
+
   private boolean attempt(String part, Step step) {
     try {
       step.run();
       problems.remove(part);
       return true;
-    } catch (IOException | IllegalArgumentException | JsonParseException e) {
+    } catch (IOException | RuntimeException e) {
+      // Neither a bad entry of the table nor an odd listing may end the daemon.
       var reason = String.valueOf(e.getMessage());
       if (!reason.equals(problems.put(part, reason))) {
         LOG.warn("networks: {}: {}", part, reason);

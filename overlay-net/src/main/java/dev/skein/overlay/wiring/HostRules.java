@@ -38,7 +38,9 @@ final class HostRules {
         }
       }
     }
-    var toPorts = List.of("fib daddr type local goto ports");
+    var toPorts = "fib daddr type local goto ports";
+    // A neighbour can address our loopback, and the kernel would notice only after the translation.
+    var fromOutside = "ip daddr != 127.0.0.0/8 " + toPorts;
     return Map.of(
         "ports", new Chain("", ports),
         "guard",
@@ -47,8 +49,8 @@ final class HostRules {
                 Stream.concat(guard(), zones.stream()).toList()),
         "zones", new Chain("filter hook output priority -300", zones),
         // The routing mesh, at -100, comes first.
-        "prerouting", new Chain("nat hook prerouting priority -90", toPorts),
-        "output", new Chain("nat hook output priority -90", toPorts),
+        "prerouting", new Chain("nat hook prerouting priority -90", List.of(fromOutside)),
+        "output", new Chain("nat hook output priority -90", List.of(toPorts)),
         "input", new Chain("filter hook input priority 0", input(node, table, sandboxes)),
         "forward", new Chain("filter hook forward priority 0", forward(table)),
         "postrouting", new Chain("nat hook postrouting priority 110", masquerade()));

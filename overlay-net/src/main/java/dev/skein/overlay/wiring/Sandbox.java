@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.Upstream;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Netlink;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.SandboxRecord;
@@ -36,6 +37,7 @@ public final class Sandbox {
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
   private @Nullable List<Overlay> balanced;
+  private boolean stopped;
 
   Sandbox(Underlay node, String id) {
     this.node = node;
@@ -73,7 +75,9 @@ public final class Sandbox {
                 "net.ipv4.ping_group_range", "0 65535",
                 "net.ipv6.conf.default.accept_dad", "0",
                 "net.ipv6.conf.default.accept_ra", "0"));
-    namespace.ip(List.of("link set lo up"));
+    try (var netlink = new Netlink(namespace)) {
+      netlink.raise("lo");
+    }
   }
 
   void load() throws IOException {
@@ -91,10 +95,13 @@ public final class Sandbox {
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /// Makes names and virtual IPs follow the table.
+  /// Makes names and virtual IPs follow the table, until [#stopServing]. Thread-safe.
   ///
   /// @param check whether to compare the rules with the kernel's
-  void serve(Supplier<NetworkTable> table, boolean check) throws IOException {
+  synchronized void serve(Supplier<NetworkTable> table, boolean check) throws IOException {
+    if (stopped) {
+      return;
+    }
     var networks = networks(table.get());
     if (check) {
       rules.repair(TaskRules.of(networks, id.hashCode()));
@@ -126,7 +133,8 @@ public final class Sandbox {
         : new Upstream(namespace, own);
   }
 
-  void stopServing() throws IOException {
+  synchronized void stopServing() throws IOException {
+    stopped = true;
     if (names != null) {
       names.close();
       names = null;

@@ -3,12 +3,12 @@ package dev.skein.overlay.wiring;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Netlink;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +26,9 @@ final class Segment {
   private final Map<String, String> links;
   private final int vni;
   private @Nullable Overlay followed;
+
+  /// 0 when unknown. Finding it lists all links of the host.
+  private int mtu;
 
   /// Null when only the kernel knows.
   private @Nullable Forwarding entries;
@@ -88,7 +91,7 @@ final class Segment {
     var local = encrypted || node.ownsDataAddress() ? node.dataAddress().getHostAddress() : any;
     var command =
         "link add %s mtu %d netns %s type vxlan id %d dstport %d local %s nolearning proxy"
-            .formatted(tunnel(), node.mtu(network), namespace.file(), vni, port, local);
+            .formatted(tunnel(), mtu(), namespace.file(), vni, port, local);
     try {
       (encrypted ? namespace : node.host()).ip(List.of(command));
     } catch (IOException e) {
@@ -107,38 +110,42 @@ final class Segment {
       return;
     }
     var inner = link.getName();
-    if (!links.containsKey(port)) {
-      namespace.ip(
-          List.of(
-              "link add %1$s mtu %2$d type veth peer name %3$s mtu %2$d address %4$s netns %5$s"
-                  .formatted(
-                      port,
-                      node.mtu(network),
-                      inner,
-                      Words.mac(link.getAddresses(0)),
-                      sandbox.namespace().file())));
-      links.put(port, DOWN);
+    try (var task = new Netlink(sandbox.namespace())) {
+      if (!links.containsKey(port)) {
+        task.addVeth(inner, Words.mac(link.getAddresses(0)), mtu(), port, namespace);
+        links.put(port, DOWN);
+      }
+      task.raise(inner);
+      for (var address : link.getAddressesList()) {
+        task.address(inner, Words.address(address), Cidr.parse(address).prefixLength());
+      }
+      var own = link.getAddressesList().stream().map(Cidr::parse).toList();
+      for (var config : network.getSubnetsList()) {
+        var subnet = Cidr.parse(config.getSubnet());
+        if (!own.contains(subnet)) {
+          task.route(inner, Words.address(subnet.toString()), subnet.prefixLength(), null);
+        }
+      }
     }
-    var commands = new ArrayList<>(List.of("link set %s up".formatted(inner)));
-    for (var address : link.getAddressesList()) {
-      var flags = address.contains(":") ? "nodad" : "broadcast +";
-      commands.add(
-          "address replace %s %s dev %s".formatted(Words.withPrefix(address), flags, inner));
-    }
-    var own = link.getAddressesList().stream().map(Cidr::parse).toList();
-    network.getSubnetsList().stream()
-        .map(config -> Cidr.parse(config.getSubnet()))
-        .filter(subnet -> !own.contains(subnet))
-        .forEach(subnet -> commands.add("route replace %s dev %s".formatted(subnet, inner)));
-    sandbox.namespace().ip(commands);
     raise(port, bridge());
+  }
+
+  private int mtu() throws IOException {
+    if (mtu == 0) {
+      mtu = node.mtu(network);
+    }
+    return mtu;
   }
 
   private void raise(String link, String master) throws IOException {
     if (!master.equals(links.get(link))) {
       links.put(link, DOWN);
-      namespace.ip(
-          List.of("link set %s %s up".formatted(link, master.isEmpty() ? "" : "master " + master)));
+      try (var netlink = new Netlink(namespace)) {
+        if (!master.isEmpty()) {
+          netlink.setMaster(link, master);
+        }
+        netlink.raise(link);
+      }
       links.put(link, master);
     }
   }

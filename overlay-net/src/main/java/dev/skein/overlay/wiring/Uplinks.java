@@ -1,13 +1,13 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.overlay.kernel.Netlink;
+import dev.skein.overlay.kernel.Router;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.util.Collection;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /// The routed links between tasks and their node, which carry published ports and outbound traffic.
 /// An uplink's number gives both its name and the task's address. The kernel takes a name only
@@ -34,6 +34,9 @@ public final class Uplinks {
 
   private final Underlay node;
 
+  /// 0 when unknown. Finding it lists all links of the host.
+  private int mtu;
+
   Uplinks(Underlay node) {
     this.node = node;
   }
@@ -54,13 +57,21 @@ public final class Uplinks {
   ///
   /// @param taken this node's numbers, whose links may be missing just now
   int freeNumber(String taskId, Collection<Integer> taken) throws IOException {
-    var present = present();
     var start = Integer.parseInt(Words.digest(taskId), 0, 7, 16);
-    return IntStream.range(0, COUNT)
-        .map(i -> FIRST + (start + i) % COUNT)
-        .filter(number -> !taken.contains(number) && !present.contains(PREFIX + number))
-        .findFirst()
-        .orElseThrow(() -> new IOException("all addresses of " + RANGE + " are in use"));
+    try (var host = new Netlink(node.host())) {
+      for (var i = 0; i < COUNT; i++) {
+        var number = FIRST + (start + i) % COUNT;
+        if (!taken.contains(number) && !host.has(PREFIX + number)) {
+          return number;
+        }
+      }
+    }
+    throw new IOException("all addresses of " + RANGE + " are in use");
+  }
+
+  /// Makes the next uplink look at the node's MTU.
+  void forget() {
+    mtu = 0;
   }
 
   /// The names of the uplinks of all nodes in this namespace.
@@ -83,41 +94,29 @@ public final class Uplinks {
     var record = sandbox.record();
     var outer = PREFIX + record.getUplink();
     var inner = record.getBridged() ? "eth0" : "gw0";
-    var address = address(record.getUplink());
-    if (!sandbox.namespace().links().contains(inner)) {
-      node.host()
-          .ip(
-              List.of(
-                  "link add %1$s mtu %2$d address %5$s type veth peer name %3$s mtu %2$d netns %4$s"
-                      .formatted(
-                          outer,
-                          node.mtu(),
-                          inner,
-                          sandbox.namespace().file(),
-                          Words.mac(GATEWAY))));
+    var address = Words.address(address(record.getUplink()));
+    var gateway = Words.address(GATEWAY);
+    if (mtu == 0) {
+      mtu = node.mtu();
     }
-    sandbox
-        .namespace()
-        .ip(
-            List.of(
-                "address replace %s/32 dev %s".formatted(address, inner),
-                "link set %s up".formatted(inner),
-                "route replace default via %s dev %s onlink".formatted(GATEWAY, inner)));
-    node.host()
-        .sysctl(
-            Map.of(
-                "net.ipv4.ip_forward",
-                "1",
-                "net.ipv4.conf." + outer + ".route_localnet",
-                "1",
-                "net.ipv6.conf." + outer + ".disable_ipv6",
-                "1"));
-    var group = record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL;
-    node.host()
-        .ip(
-            List.of(
-                "address replace %s/32 dev %s".formatted(GATEWAY, outer),
-                "link set dev %s group %d up".formatted(outer, group),
-                "route replace %s/32 dev %s".formatted(address, outer)));
+    try (var host = new Netlink(node.host());
+        var task = new Netlink(sandbox.namespace())) {
+      if (!task.has(inner)) {
+        host.addVeth(outer, Words.mac(GATEWAY), mtu, inner, sandbox.namespace());
+      }
+      task.address(inner, address, 32);
+      task.raise(inner);
+      task.route(inner, Words.address("0.0.0.0"), 0, gateway);
+      Router.require(node.host());
+      node.host()
+          .sysctl(
+              Map.of(
+                  "net.ipv4.conf." + outer + ".route_localnet", "1",
+                  "net.ipv6.conf." + outer + ".disable_ipv6", "1"));
+      host.address(outer, gateway, 32);
+      host.setGroup(outer, record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL);
+      host.raise(outer);
+      host.route(outer, address, 32, null);
+    }
   }
 }

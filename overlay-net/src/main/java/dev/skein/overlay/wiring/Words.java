@@ -3,7 +3,6 @@ package dev.skein.overlay.wiring;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import java.net.Inet4Address;
@@ -39,10 +38,6 @@ final class Words {
   static InetAddress address(String text) {
     return NumericAddress.parse(Networks.bare(text))
         .orElseThrow(() -> new IllegalArgumentException("invalid address \"" + text + "\""));
-  }
-
-  static String withPrefix(String text) {
-    return address(text).getHostAddress() + "/" + Cidr.parse(text).prefixLength();
   }
 
   /// An endpoint's MAC address follows from its IPv4 address, so no ARP cache is ever stale.

@@ -1,5 +1,6 @@
 package dev.skein.overlay.kernel;
 
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
@@ -11,13 +12,17 @@ import java.lang.foreign.MemoryLayout.PathElement;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
-/// The system calls for network namespaces, which the JDK lacks. They act on the calling thread.
-final class NamespaceCalls {
+/// The system calls for network namespaces and netlink, which the JDK lacks. They act on the
+/// calling thread.
+final class SystemCalls {
 
   private static final long CLONE_NEWNET = 0x40000000;
   private static final long O_RDONLY_CLOEXEC = 0x80000;
   private static final long MS_BIND = 0x1000;
   private static final long MNT_DETACH_NOFOLLOW = 0x2 | 0x8;
+  private static final long AF_NETLINK = 16;
+  private static final long SOCK_RAW_CLOEXEC = 0x3 | 0x80000;
+  private static final long NETLINK_ROUTE = 0;
   private static final long ERRNO =
       Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
 
@@ -31,7 +36,7 @@ final class NamespaceCalls {
                   JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
               Linker.Option.captureCallState("errno"));
 
-  private NamespaceCalls() {}
+  private SystemCalls() {}
 
   /// Moves the thread into a new namespace.
   static void unshare() throws IOException {
@@ -49,12 +54,51 @@ final class NamespaceCalls {
 
   /// Moves the thread into a pinned namespace.
   static void enter(Path file) throws IOException {
-    var descriptor = call("open", file, O_RDONLY_CLOEXEC);
+    var descriptor = open(file);
     try {
       call("setns", descriptor, CLONE_NEWNET);
     } finally {
-      call("close", descriptor);
+      close(descriptor);
     }
+  }
+
+  static int open(Path file) throws IOException {
+    return call("open", file, O_RDONLY_CLOEXEC);
+  }
+
+  static void close(int descriptor) throws IOException {
+    call("close", descriptor);
+  }
+
+  static int routeSocket() throws IOException {
+    return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, NETLINK_ROUTE);
+  }
+
+  /// Sends a datagram and returns the first bytes of the answer; the kernel drops the rest.
+  static byte[] exchange(int socket, byte[] request, int answerBytes) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      call("send", socket, arena.allocateFrom(JAVA_BYTE, request).address(), request.length);
+      var answer = arena.allocate(answerBytes);
+      call("recv", socket, answer.address(), answerBytes);
+      return answer.toArray(JAVA_BYTE);
+    }
+  }
+
+  static IOException failure(String what, int errno) {
+    var reason =
+        switch (errno) {
+          case 1 -> "operation not permitted";
+          case 2 -> "no such file";
+          case 12 -> "out of memory";
+          case 13 -> "permission denied";
+          case 17 -> "it exists already";
+          case 19 -> "no such link";
+          case 22 -> "invalid argument";
+          case 24 -> "too many open files";
+          case 54 -> "the bridge has no free port";
+          default -> "errno " + errno;
+        };
+    return new IOException(what + ": " + reason);
   }
 
   /// @param arguments numbers, or objects that are passed as C strings
@@ -74,9 +118,7 @@ final class NamespaceCalls {
               FUNCTION.invokeExact(
                   function, state, words[0], words[1], words[2], words[3], words[4]);
       if (result < 0) {
-        throw new IOException(
-            "%s(%s) failed with errno %d"
-                .formatted(name, arguments[0], state.get(JAVA_INT, ERRNO)));
+        throw failure("%s(%s)".formatted(name, arguments[0]), state.get(JAVA_INT, ERRNO));
       }
       return result;
     } catch (IOException | RuntimeException | Error e) {

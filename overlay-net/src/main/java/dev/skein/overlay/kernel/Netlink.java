@@ -1,0 +1,219 @@
+package dev.skein.overlay.kernel;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
+
+/// Sets up links in one namespace by rtnetlink(7). It has only the requests that every task's start
+/// makes, where a process for each would cost too much; all else goes through [Namespace#ip]. The
+/// constants have the names of the kernel's headers. Not thread-safe.
+public final class Netlink implements AutoCloseable {
+
+  private static final int HEADER_BYTES = 16;
+  private static final int REQUEST_BYTES_MAX = 256;
+  private static final int NLMSG_ERROR = 2;
+  private static final int NLM_F_REQUEST = 0x1;
+  private static final int NLM_F_ACK = 0x4;
+  private static final int NLM_F_REPLACE = 0x100;
+  private static final int NLM_F_EXCL = 0x200;
+  private static final int NLM_F_CREATE = 0x400;
+  private static final int AF_INET = 2;
+  private static final int AF_INET6 = 10;
+
+  private static final int RTM_NEWLINK = 16;
+  private static final int RTM_GETLINK = 18;
+  private static final int IFF_UP = 1;
+  private static final int IFLA_ADDRESS = 1;
+  private static final int IFLA_IFNAME = 3;
+  private static final int IFLA_MTU = 4;
+  private static final int IFLA_MASTER = 10;
+  private static final int IFLA_LINKINFO = 18;
+  private static final int IFLA_GROUP = 27;
+  private static final int IFLA_NET_NS_FD = 28;
+  private static final int IFLA_INFO_KIND = 1;
+  private static final int IFLA_INFO_DATA = 2;
+  private static final int VETH_INFO_PEER = 1;
+
+  private static final int RTM_NEWADDR = 20;
+  private static final int IFA_LOCAL = 2;
+  private static final int IFA_BROADCAST = 4;
+  private static final int IFA_F_NODAD = 2;
+
+  private static final int RTM_NEWROUTE = 24;
+  private static final int RT_TABLE_MAIN = 254;
+  private static final int RTPROT_BOOT = 3;
+  private static final int RT_SCOPE_UNIVERSE = 0;
+  private static final int RT_SCOPE_LINK = 253;
+  private static final int RTN_UNICAST = 1;
+  private static final int RTNH_F_ONLINK = 4;
+  private static final int RTA_DST = 1;
+  private static final int RTA_OIF = 4;
+  private static final int RTA_GATEWAY = 5;
+
+  private final int socket;
+
+  /// Opens a socket, which keeps the namespace alive until [#close].
+  public Netlink(Namespace namespace) throws IOException {
+    socket = namespace.call(SystemCalls::routeSocket);
+  }
+
+  /// Whether a link has this name.
+  public boolean has(String link) throws IOException {
+    return errno(exchange(RTM_GETLINK, 0, link(link, 0))) == 0;
+  }
+
+  /// Makes a veth pair, with both ends down.
+  ///
+  /// @param mac of the end in this namespace, such as `02:42:0a:00:01:02`
+  /// @param there the namespace of the peer
+  public void addVeth(String link, String mac, int mtu, String peer, Namespace there)
+      throws IOException {
+    var descriptor = SystemCalls.open(there.file());
+    try {
+      var far = link(peer, 0).with(IFLA_MTU, mtu).with(IFLA_NET_NS_FD, descriptor);
+      var data = new Body().with(VETH_INFO_PEER, far.bytes());
+      var kind = new Body().with(IFLA_INFO_KIND, "veth").with(IFLA_INFO_DATA, data.bytes());
+      var near =
+          link(link, 0)
+              .with(IFLA_MTU, mtu)
+              .with(IFLA_ADDRESS, HexFormat.ofDelimiter(":").parseHex(mac))
+              .with(IFLA_LINKINFO, kind.bytes());
+      ask("add link " + link, RTM_NEWLINK, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, near);
+    } finally {
+      SystemCalls.close(descriptor);
+    }
+  }
+
+  /// Brings a link up.
+  public void raise(String link) throws IOException {
+    ask("bring up " + link, RTM_NEWLINK, NLM_F_ACK, link(link, IFF_UP));
+  }
+
+  /// Makes a link a port of a bridge.
+  public void setMaster(String link, String bridge) throws IOException {
+    var body = link(link, 0).with(IFLA_MASTER, index(bridge));
+    ask("add " + link + " to " + bridge, RTM_NEWLINK, NLM_F_ACK, body);
+  }
+
+  /// Puts a link into a link group.
+  public void setGroup(String link, int group) throws IOException {
+    ask("set the group of " + link, RTM_NEWLINK, NLM_F_ACK, link(link, 0).with(IFLA_GROUP, group));
+  }
+
+  /// Adds or replaces an address, which is usable at once.
+  public void address(String link, InetAddress address, int prefixLength) throws IOException {
+    var ipv4 = address instanceof Inet4Address;
+    var body =
+        new Body()
+            .octets(family(address), prefixLength, ipv4 ? 0 : IFA_F_NODAD, RT_SCOPE_UNIVERSE)
+            .word(index(link))
+            .with(IFA_LOCAL, address.getAddress());
+    if (ipv4 && prefixLength < 31) {
+      var last = ByteBuffer.wrap(address.getAddress());
+      body.with(IFA_BROADCAST, last.putInt(0, last.getInt(0) | (-1 >>> prefixLength)).array());
+    }
+    ask("add an address to " + link, RTM_NEWADDR, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, body);
+  }
+
+  /// Adds or replaces a route.
+  ///
+  /// @param gateway a neighbour on the link, in whatever subnet; null if the target is one itself
+  public void route(String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway)
+      throws IOException {
+    var scope = gateway == null ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+    var body =
+        new Body()
+            .octets(family(to), prefixLength, 0, 0, RT_TABLE_MAIN, RTPROT_BOOT, scope, RTN_UNICAST)
+            .word(gateway == null ? 0 : RTNH_F_ONLINK)
+            .with(RTA_DST, to.getAddress())
+            .with(RTA_OIF, index(link));
+    if (gateway != null) {
+      body.with(RTA_GATEWAY, gateway.getAddress());
+    }
+    ask("add a route to " + link, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, body);
+  }
+
+  private int index(String link) throws IOException {
+    return ask("find " + link, RTM_GETLINK, 0, link(link, 0)).getInt(HEADER_BYTES + Integer.BYTES);
+  }
+
+  /// An `ifinfomsg` that sets these flags and leaves the others.
+  private static Body link(String name, int flags) {
+    return new Body().word(0).word(0).word(flags).word(flags).with(IFLA_IFNAME, name);
+  }
+
+  private static int family(InetAddress address) {
+    return address instanceof Inet4Address ? AF_INET : AF_INET6;
+  }
+
+  private ByteBuffer ask(String what, int type, int flags, Body body) throws IOException {
+    var answer = exchange(type, flags, body);
+    if (errno(answer) != 0) {
+      throw SystemCalls.failure(what, errno(answer));
+    }
+    return answer;
+  }
+
+  /// Each request has exactly one answer: what it asks for, an acknowledgement or an error.
+  private ByteBuffer exchange(int type, int flags, Body body) throws IOException {
+    var content = body.bytes();
+    var request = ByteBuffer.allocate(HEADER_BYTES + content.length).order(ByteOrder.nativeOrder());
+    request.putInt(request.capacity()).putShort((short) type);
+    request.putShort((short) (NLM_F_REQUEST | flags)).put(HEADER_BYTES, content);
+    return ByteBuffer.wrap(SystemCalls.exchange(socket, request.array(), 2 * HEADER_BYTES))
+        .order(ByteOrder.nativeOrder());
+  }
+
+  private static int errno(ByteBuffer answer) {
+    return answer.getShort(Integer.BYTES) == NLMSG_ERROR ? -answer.getInt(HEADER_BYTES) : 0;
+  }
+
+  @Override
+  public void close() throws IOException {
+    SystemCalls.close(socket);
+  }
+
+  /// The fields of a C structure, then attributes.
+  private static final class Body {
+    private final ByteBuffer buffer =
+        ByteBuffer.allocate(REQUEST_BYTES_MAX).order(ByteOrder.nativeOrder());
+
+    Body octets(int... values) {
+      for (var value : values) {
+        buffer.put((byte) value);
+      }
+      return this;
+    }
+
+    Body word(int value) {
+      buffer.putInt(value);
+      return this;
+    }
+
+    Body with(int attribute, int value) {
+      return with(attribute, new Body().word(value).bytes());
+    }
+
+    Body with(int attribute, String value) {
+      return with(attribute, (value + '\0').getBytes(UTF_8));
+    }
+
+    Body with(int attribute, byte[] value) {
+      buffer.putShort((short) (Integer.BYTES + value.length)).putShort((short) attribute);
+      buffer.put(value).put(new byte[Math.floorMod(-value.length, Integer.BYTES)]);
+      return this;
+    }
+
+    byte[] bytes() {
+      var bytes = new byte[buffer.position()];
+      buffer.get(0, bytes);
+      return bytes;
+    }
+  }
+}

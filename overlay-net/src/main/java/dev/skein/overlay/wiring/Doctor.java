@@ -46,7 +46,7 @@ public final class Doctor {
     diagnosis.addFindings(
         finding(
             "this node",
-            support.overlay().map(why -> why + "; then restart the daemon"),
+            support.overlay().map(why -> why + "; correct that and restart the daemon"),
             "has overlay networks "
                 + support
                     .encryption()

@@ -27,7 +27,8 @@ class MeshStoryTest {
   void tasksSeeTheirClientsThroughUpdatesUntilTheNodeLeaves() throws Exception {
     var swarm =
         JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 10000000000}}").getAsJsonObject();
-    try (var lab = Lab.create(Launcher.script(), Lab.Plan.of(1, 1).withSwarm(swarm))) {
+    try (var lab =
+        Lab.create(Launcher.script(), Lab.Plan.of(1, 1).withContainers().withSwarm(swarm))) {
       var cli = new Cli("unix://" + lab.node("m1").socket());
       cli.ok(
           words(
@@ -37,6 +38,7 @@ class MeshStoryTest {
       awaitClientSeen(lab);
       anUpdateLosesNoRequest(lab, cli);
       anOptionMovesThePortToTheProxyAndKeepsTheTask(lab, cli);
+      aContainerOnAnOverlaySeesItsClient(lab, cli);
 
       var worker = lab.node("w1");
       assertThat(network(worker)).contains("skein_mesh", "skmesh", "fwmark");
@@ -81,12 +83,34 @@ class MeshStoryTest {
     assertThat(cli.ok(words("service ps -q web"))).isEqualTo(tasks);
   }
 
+  private static void aContainerOnAnOverlaySeesItsClient(Lab lab, Cli cli) throws Exception {
+    var server =
+        """
+        mkdir -p /www/cgi-bin && cd /www
+        printf '#!/bin/sh\\necho; echo "container for $REMOTE_ADDR:"' > cgi-bin/index.cgi
+        chmod +x cgi-bin/index.cgi && exec httpd -f -p 0.0.0.0:80
+        """;
+    cli.ok(words("network create -d overlay back"));
+    cli.ok(words("service rm web"));
+    cli.ok(
+        words(
+            "service create -d --name box --network back -p 8080:80 --stop-grace-period 1s"
+                + " --constraint node.role==worker ? sh -c ?",
+            lab.sandbox().orElseThrow().image(),
+            server));
+    awaitAnswer(lab, "container for CLIENT:");
+  }
+
   private static void awaitClientSeen(Lab lab) throws Exception {
+    awaitAnswer(lab, "Remote: CLIENT:");
+  }
+
+  private static void awaitAnswer(Lab lab, String part) throws Exception {
     for (var node : lab.nodes()) {
       Await.until(
           "the task sees the client of " + node,
           SOON,
-          () -> assertThat(get(lab, node)).contains("Remote: CLIENT:"));
+          () -> assertThat(get(lab, node)).contains(part));
     }
   }
 

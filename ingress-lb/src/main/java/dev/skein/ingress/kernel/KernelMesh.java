@@ -20,7 +20,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -35,7 +36,10 @@ import org.slf4j.LoggerFactory;
 /// The proxy behind it reserves every port and serves all that the kernel leaves; [Ruleset#rule]
 /// decides. The kernel is touched only while some endpoint has a network namespace of its own.
 /// Closing leaves the rules in place, so clients are served while the daemon restarts; an empty
-/// table removes them. Thread-safe.
+/// table removes them.
+///
+/// Thread-safe. Probes, sweeps and repairs each have a thread and read the kernel outside the lock,
+/// so they delay neither each other nor a change.
 public final class KernelMesh implements IngressMesh {
   private static final Logger log = LoggerFactory.getLogger(KernelMesh.class);
 
@@ -50,6 +54,8 @@ public final class KernelMesh implements IngressMesh {
 
   private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
 
+  private static final int CHORES = 3;
+
   private record Planned(PublishedPort port, Optional<String> rule) {}
 
   private interface Step {
@@ -62,25 +68,30 @@ public final class KernelMesh implements IngressMesh {
   private final LongSupplier nanoTime;
   private final Conntrack conntrack;
   private final Traffic traffic = new Traffic();
+  private final NftTable nft;
+  private final TunnelProbes probes = new TunnelProbes();
+  private final ScheduledThreadPoolExecutor chores =
+      new ScheduledThreadPoolExecutor(
+          CHORES, Thread.ofPlatform().name("skein-mesh-kernel-", 1).daemon().factory());
 
   /// Draining tasks that the proxy has let go and the kernel may still use.
   private final Set<String> draining = ConcurrentHashMap.newKeySet();
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
+  private volatile String failure = "";
 
   // All guarded by this.
-  private final NftTable nft;
-  private final TunnelProbes probes = new TunnelProbes();
   private Map<PortKey, Planned> planned = Map.of();
   private @Nullable EndpointTable table;
   private @Nullable Tunnel tunnel;
   private boolean watching;
-  private boolean changed;
+  private boolean sweepDue;
   private boolean clean;
   private boolean closed;
-  private long roundNanos;
-  private String failure = "";
+
+  /// The tasks that have been draining since the current sweep began.
+  private final Set<String> swept = new HashSet<>();
 
   /// Makes a mesh that uses only the proxy until it knows the [#members].
   ///
@@ -93,6 +104,7 @@ public final class KernelMesh implements IngressMesh {
     this.nanoTime = nanoTime;
     conntrack = new Conntrack(host);
     nft = new NftTable(host, traffic);
+    chores.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     proxy.onDrained(this::proxyDrained);
   }
 
@@ -111,7 +123,6 @@ public final class KernelMesh implements IngressMesh {
     var next = new Tunnel(host, Peer.of(config.address(), members), port);
     if (!closed && !next.equals(tunnel)) {
       tunnel = next;
-      roundNanos = nanoTime.getAsLong();
       attempt(() -> follow(status()));
     }
   }
@@ -125,14 +136,16 @@ public final class KernelMesh implements IngressMesh {
     wanted = endpoints(next).anyMatch(Ruleset::hasNamespace);
     if (!draining.isEmpty()) {
       endpoints(next).filter(Endpoint::ready).forEach(each -> draining.remove(each.taskId()));
+      swept.retainAll(draining);
     }
     var status = proxy.apply(next);
-    changed = true;
+    sweepDue = true;
     attempt(() -> follow(status));
     if (wanted && !watching) {
       watching = true;
-      roundNanos = nanoTime.getAsLong();
-      Thread.ofPlatform().name("skein-mesh-kernel").daemon().start(this::watch);
+      repeat(this::probe, TICK, TICK, 0);
+      repeat(this::sweep, TICK, PAUSE_MAX, 0);
+      repeat(this::repair, ROUND, PAUSE_MAX, 0);
     }
     return status;
   }
@@ -143,15 +156,18 @@ public final class KernelMesh implements IngressMesh {
 
   /// Makes the kernel's rules match the table. A port that another program has bound gets none.
   private void follow(MeshStatus status) throws IOException {
-    if (table != null && !wanted) {
+    if (closed || table == null) {
+      return;
+    }
+    if (!wanted) {
       remove();
-    } else if (table != null && tunnel != null) {
-      var plans = new HashMap<PortKey, Planned>();
-      var rules = new HashMap<PortKey, String>();
+    } else if (tunnel != null) {
+      var plans = HashMap.<PortKey, Planned>newHashMap(table.ports().size());
+      var rules = HashMap.<PortKey, String>newHashMap(table.ports().size());
       for (var port : table.ports()) {
         var plan = planned.get(port.key());
         if (plan == null || !plan.port().equals(port)) {
-          plan = new Planned(port, Ruleset.rule(port, config.address(), probes::reaches));
+          plan = new Planned(port, Ruleset.rule(port, config.address(), probes::reach));
         }
         plans.put(port.key(), plan);
         if (!status.failed().containsKey(port.key())) {
@@ -171,70 +187,81 @@ public final class KernelMesh implements IngressMesh {
       traffic.setOpen(Map.of());
       probes.clear();
       nft.delete();
-      Tunnel.remove(host);
       conntrack.deleteAll();
     }
     clean = true;
   }
 
-  private void watch() {
-    long pauseNanos = 0;
-    while (true) {
-      LockSupport.parkNanos(Math.clamp(pauseNanos, TICK.toNanos(), PAUSE_MAX.toNanos()));
-      synchronized (this) {
-        if (closed || (!wanted && draining.isEmpty())) {
-          watching = false;
-          return;
-        }
-        long start = nanoTime.getAsLong();
-        boolean round = start - roundNanos >= 0;
-        if (round || changed || !draining.isEmpty()) {
-          attempt(this::sweep);
-        }
-        pauseNanos = (nanoTime.getAsLong() - start) * PAUSE_PER_WORK;
-        if (round) {
-          attempt(this::repair);
-          scheduleRound(start);
-        }
-        attempt(this::followProbes);
-      }
+  /// Runs a chore again and again until the mesh closes.
+  private synchronized void repeat(
+      Step chore, Duration pauseMin, Duration pauseMax, long delayNanos) {
+    Runnable once =
+        () -> {
+          long start = nanoTime.getAsLong();
+          try {
+            attempt(chore);
+          } catch (RuntimeException bug) {
+            log.error("the kernel's mesh failed", bug);
+          }
+          long pause = (nanoTime.getAsLong() - start) * PAUSE_PER_WORK;
+          repeat(
+              chore, pauseMin, pauseMax, Math.clamp(pause, pauseMin.toNanos(), pauseMax.toNanos()));
+        };
+    if (!closed) {
+      var _ = chores.schedule(once, delayNanos, TimeUnit.NANOSECONDS);
     }
-  }
-
-  private void scheduleRound(long startNanos) {
-    long now = nanoTime.getAsLong();
-    roundNanos =
-        now + Math.clamp((now - startNanos) * PAUSE_PER_WORK, ROUND.toNanos(), PAUSE_MAX.toNanos());
   }
 
   private void repair() throws IOException {
-    nft.check();
-    follow(status());
-    if (tunnel != null && nft.isWritten()) {
-      tunnel.ensure();
-      probes.send(tunnel, nanoTime.getAsLong());
+    synchronized (this) {
+      sweepDue = true;
+      follow(status());
+    }
+    nft.repair();
+    var written = nft.tunnel();
+    if (written != null) {
+      TunnelProbes.announce(written);
     }
   }
 
-  private void followProbes() throws IOException {
+  private void probe() throws IOException {
+    var written = nft.tunnel();
+    if (written == null) {
+      probes.clear();
+      return;
+    }
+    probes.send(written, nanoTime.getAsLong());
     var nodes = probes.collect(nanoTime.getAsLong());
     if (!nodes.isEmpty()) {
-      planned = Map.of();
-      follow(status());
+      synchronized (this) {
+        planned = Map.of();
+        follow(status());
+      }
     }
     for (var node : nodes) {
-      if (!probes.reaches(node)) {
+      if (probes.reach(node) != Reach.REACHED) {
         conntrack.deleteUnanswered(node);
       }
     }
   }
 
-  /// Counts the open connections, ends those of removed replicas, and reports finished drains.
   private void sweep() throws IOException {
-    changed = false;
-    var finished = new HashSet<>(draining);
-    Map<Conntrack.Route, Conntrack.Flows> open =
-        nft.isWritten() ? conntrack.open(!finished.isEmpty()) : Map.of();
+    boolean drains;
+    synchronized (this) {
+      swept.addAll(draining);
+      drains = !swept.isEmpty();
+      if (!drains && !sweepDue) {
+        return;
+      }
+      sweepDue = false;
+    }
+    settle(nft.isWritten() ? conntrack.open(drains) : Map.of());
+  }
+
+  /// Counts the open connections, ends those of removed replicas, and reports finished drains.
+  private synchronized void settle(Map<Conntrack.Route, Conntrack.Flows> open) throws IOException {
+    var finished = new HashSet<>(swept);
+    swept.clear();
     traffic.setOpen(open);
     var known =
         routes(open.keySet().stream().map(Conntrack.Route::port).collect(Collectors.toSet()));
@@ -309,16 +336,22 @@ public final class KernelMesh implements IngressMesh {
   }
 
   @Override
-  public synchronized void close() {
-    closed = true;
+  public void close() {
+    synchronized (this) {
+      closed = true;
+    }
+    chores.close();
     attempt(probes::clear);
     nft.close();
     proxy.close();
   }
 
   @Override
-  public synchronized void leave() {
-    apply(EndpointTable.EMPTY);
+  public void leave() {
+    synchronized (this) {
+      apply(EndpointTable.EMPTY);
+      closed = true;
+    }
     close();
   }
 }

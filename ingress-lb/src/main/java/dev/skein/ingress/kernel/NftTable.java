@@ -4,20 +4,32 @@ import dev.skein.ingress.PortKey;
 import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the mesh's table in the kernel as it should be. Not thread-safe.
+/// Keeps the mesh's table and tunnel in the kernel as they should be. Thread-safe.
 final class NftTable implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NftTable.class);
+
+  /// Every change makes `nft list` start again, so after this time changes wait for it.
+  private static final long LIST_SECONDS_MAX = 2;
 
   private final Namespace host;
   private final NftSession session;
   private final Traffic traffic;
 
+  /// Held while the tunnel changes. Taken after this object's lock, or alone.
+  private final Object tunnelLock = new Object();
+
   /// Null while the kernel's table is missing or unknown.
-  private @Nullable Tunnel writtenFor;
+  private volatile @Nullable Tunnel writtenFor;
+
+  /// Differs for each table that the kernel has had.
+  private final AtomicInteger generation = new AtomicInteger();
 
   private Map<PortKey, String> written = Map.of();
 
@@ -32,8 +44,13 @@ final class NftTable implements AutoCloseable {
     return writtenFor != null;
   }
 
+  /// The tunnel of the last [#write], if that succeeded.
+  @Nullable Tunnel tunnel() {
+    return writtenFor;
+  }
+
   /// Writes the ports that changed, or the whole table when that is not enough.
-  void write(Tunnel tunnel, Map<PortKey, String> rules) throws IOException {
+  synchronized void write(Tunnel tunnel, Map<PortKey, String> rules) throws IOException {
     if (tunnel.equals(writtenFor)) {
       try {
         session.apply(Ruleset.changes(written, rules));
@@ -46,16 +63,58 @@ final class NftTable implements AutoCloseable {
     replace(tunnel, rules);
   }
 
-  /// Reads the counters, and restores the table if somebody has removed or added a part.
-  void check() throws IOException {
+  /// Reads the counters, and restores table and tunnel if somebody has changed them.
+  void repair() throws IOException {
+    if (isWritten() && !looksComplete()) {
+      check();
+    }
+    synchronized (tunnelLock) {
+      var tunnel = writtenFor;
+      if (tunnel != null) {
+        tunnel.ensure();
+      }
+    }
+  }
+
+  /// Lists the table while changes go on. One of them may make the answer false.
+  private boolean looksComplete() {
+    int listed = generation.get();
+    var listing =
+        CompletableFuture.supplyAsync(this::listOrNothing, Thread.ofPlatform().daemon()::start);
+    listing.copy().completeOnTimeout("", LIST_SECONDS_MAX, TimeUnit.SECONDS).join();
+    synchronized (this) {
+      var text = listing.join();
+      var tunnel = writtenFor;
+      return tunnel != null && generation.get() == listed && read(text, tunnel);
+    }
+  }
+
+  private String listOrNothing() {
+    try {
+      return list();
+    } catch (IOException e) {
+      // The check lists again and logs the reason.
+      return "";
+    }
+  }
+
+  private String list() throws IOException {
+    return host.run("nft", "--handle", "--numeric", "list table " + Ruleset.TABLE);
+  }
+
+  /// Takes the counters from a listing, and returns whether it is complete.
+  private boolean read(String listing, Tunnel tunnel) {
+    traffic.read(listing);
+    return Ruleset.isComplete(listing, Ruleset.frame(tunnel), written.size());
+  }
+
+  private synchronized void check() throws IOException {
     var tunnel = writtenFor;
     if (tunnel == null) {
       return;
     }
     try {
-      var listing = host.run("nft", "--handle", "--numeric", "list table " + Ruleset.TABLE);
-      traffic.read(listing);
-      if (Ruleset.isComplete(listing, Ruleset.frame(tunnel), written.size())) {
+      if (read(list(), tunnel)) {
         return;
       }
       log.warn("restoring the table {}: another program has changed it", Ruleset.TABLE);
@@ -69,30 +128,38 @@ final class NftTable implements AutoCloseable {
     try {
       // Without this program no drain would know its end.
       host.run("conntrack", "--count");
-      tunnel.ensure();
       host.nft(
           Ruleset.DELETE
               + Ruleset.frame(tunnel)
               + String.join("\n", Ruleset.changes(Map.of(), rules)));
+      // After the table, which keeps strangers out of the tunnel.
+      synchronized (tunnelLock) {
+        tunnel.ensure();
+        writtenFor = tunnel;
+      }
     } catch (IOException e) {
       // Outdated rules would send clients to stopped tasks; without any, the proxy serves them.
       delete();
       throw e;
     }
     traffic.tableReplaced();
-    writtenFor = tunnel;
+    generation.incrementAndGet();
     written = rules;
   }
 
-  void delete() throws IOException {
+  /// Removes table and tunnel.
+  synchronized void delete() throws IOException {
     writtenFor = null;
     session.close();
     host.nft(Ruleset.DELETE);
+    synchronized (tunnelLock) {
+      Tunnel.remove(host);
+    }
   }
 
   /// Leaves the table in the kernel.
   @Override
-  public void close() {
+  public synchronized void close() {
     session.close();
   }
 }

@@ -15,12 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// The text of the mesh's nftables table, made only of numbers and parsed addresses. Pure.
-
 final class Ruleset {
   static final String TABLE = "ip skein_mesh";
 
@@ -75,6 +73,8 @@ final class Ruleset {
         }
         chain input { type filter hook input priority mangle;
           udp dport $PORT @th,96,24 $VNI ip saddr != { $MEMBERS } drop
+          # A node without these rules answers probes, and clients, past the tunnel.
+          iifname != $LINK iifname != lo tcp sport $PORT tcp flags rst ip saddr { $NODES } drop
           iifname != $LINK return
           tcp dport $PORT update @node_addresses { ip saddr }
           # Answers probes, and clients of a task that has gone.
@@ -141,18 +141,20 @@ final class Ruleset {
 
   /// The rule that spreads a port's new connections; empty when the port needs the proxy.
   ///
-  /// @param reached whether the tunnel reaches another node
+  /// @param others whether the tunnel reaches another node
   static Optional<String> rule(
-      PublishedPort port, InetAddress self, Predicate<InetAddress> reached) {
-    var ready = port.endpointsFor(self).stream().filter(Endpoint::ready).toList();
+      PublishedPort port, InetAddress self, Function<InetAddress, Reach> others) {
+    Function<Endpoint, Reach> reach =
+        each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress());
+    var ready =
+        port.endpointsFor(self).stream()
+            .filter(each -> each.ready() && reach.apply(each) != Reach.LOST)
+            .toList();
     var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
     if (ready.isEmpty()
         || !proxyOptions.equals(PortOptions.getDefaultInstance())
         || !ready.stream()
-            .allMatch(
-                each ->
-                    hasNamespace(each)
-                        && (each.isOn(self) || reached.test(each.address().getAddress())))) {
+            .allMatch(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)) {
       return Optional.empty();
     }
     boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;

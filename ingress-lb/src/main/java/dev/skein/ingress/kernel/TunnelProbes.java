@@ -12,68 +12,73 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Finds the nodes that answer through the tunnel, so that a closed port or an older daemon costs
-/// no client. A probe is a TCP connection that the peer's rules refuse. Never waits; not
-/// thread-safe.
+/// no client. A probe is a TCP connection that the peer's rules refuse. Thread-safe.
 final class TunnelProbes {
   private static final Logger log = LoggerFactory.getLogger(TunnelProbes.class);
 
-  /// Allows for two lost packets.
-  private static final Duration TIMEOUT = Duration.ofSeconds(4);
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+
+  /// Allows for one lost packet. A dead node is known before a client's SYN of second 3.
+  private static final Duration TIMEOUT = Duration.ofMillis(1_500);
+
+  /// How many probes in a row a node misses before it is no longer [Reach#LOST]: about a minute's.
+  private static final int MISSES_MAX = 30;
 
   private static final int ADDRESSES_MAX = 16;
 
   private record Probe(SocketChannel channel, long deadlineNanos) {}
 
   private final Map<InetAddress, Probe> open = new HashMap<>();
-  private final Map<InetAddress, Boolean> answers = new HashMap<>();
+  private final Map<InetAddress, Integer> misses = new ConcurrentHashMap<>();
+  private long sentNanos;
 
-  boolean reaches(InetAddress node) {
-    return answers.getOrDefault(node, false);
+  Reach reach(InetAddress node) {
+    int missed = misses.getOrDefault(node, MISSES_MAX);
+    if (missed == 0) {
+      return Reach.REACHED;
+    }
+    return missed < MISSES_MAX ? Reach.LOST : Reach.UNREACHED;
   }
 
-  /// Probes every peer that has no probe under way.
-  void send(Tunnel tunnel, long nowNanos) throws IOException {
-    answers
-        .keySet()
-        .retainAll(tunnel.others().stream().map(Peer::address).collect(Collectors.toSet()));
-    tunnel
-        .host()
-        .call(
-            () -> {
-              var self = tunnel.self().address();
-              var further =
-                  LocalAddresses.all().stream()
-                      .filter(
-                          each ->
-                              each instanceof Inet4Address
-                                  && !each.isLoopbackAddress()
-                                  && !each.equals(self))
-                      .limit(ADDRESSES_MAX)
-                      .toList();
-              for (var peer : tunnel.others()) {
-                var to = new InetSocketAddress(peer.address(), tunnel.port());
-                for (var from : further) {
-                  // Tells the peer that the address is a node's: the tunnel can't bring us our own
-                  // packets.
-                  connect(from, to).close();
-                }
-                if (!open.containsKey(peer.address())) {
-                  open.put(
-                      peer.address(), new Probe(connect(self, to), nowNanos + TIMEOUT.toNanos()));
-                }
-              }
-              return open;
-            });
+  /// Probes every peer that has no probe under way, at most once a period.
+  synchronized void send(Tunnel tunnel, long nowNanos) throws IOException {
+    if (Math.abs(nowNanos - sentNanos) < PERIOD.toNanos()) {
+      return;
+    }
+    sentNanos = nowNanos;
+    var nodes = tunnel.others().stream().map(Peer::address).collect(Collectors.toSet());
+    misses.keySet().retainAll(nodes);
+    for (var node : nodes) {
+      if (!open.containsKey(node)) {
+        var channel = connect(tunnel, tunnel.self().address(), node);
+        open.put(node, new Probe(channel, nowNanos + TIMEOUT.toNanos()));
+      }
+    }
+  }
+
+  /// Tells the peers this node's further addresses: the tunnel can't bring us our own packets.
+  static void announce(Tunnel tunnel) throws IOException {
+    var further =
+        tunnel.host().call(LocalAddresses::all).stream()
+            .filter(each -> each instanceof Inet4Address && !each.isLoopbackAddress())
+            .filter(each -> !each.equals(tunnel.self().address()))
+            .limit(ADDRESSES_MAX)
+            .toList();
+    for (var peer : tunnel.others()) {
+      for (var from : further) {
+        connect(tunnel, from, peer.address()).close();
+      }
+    }
   }
 
   /// Reads the probes' outcomes; returns the nodes whose outcome differs from their last.
-  List<InetAddress> collect(long nowNanos) throws IOException {
+  synchronized List<InetAddress> collect(long nowNanos) throws IOException {
     var changed = new ArrayList<InetAddress>();
     for (var entry : Map.copyOf(open).entrySet()) {
       var probe = entry.getValue();
@@ -81,32 +86,38 @@ final class TunnelProbes {
       if (answered || nowNanos - probe.deadlineNanos() > 0) {
         open.remove(entry.getKey());
         probe.channel().close();
-        if (!Objects.equals(answers.put(entry.getKey(), answered), answered)) {
+        if (count(entry.getKey(), answered)) {
           changed.add(entry.getKey());
-          log.info(
-              answered
-                  ? "the mesh's tunnel reaches {}"
-                  : "the mesh's tunnel does not reach {}: ports with replicas there use the proxy",
-              entry.getKey().getHostAddress());
+          log.info(reach(entry.getKey()).message, entry.getKey().getHostAddress());
         }
       }
     }
     return changed;
   }
 
-  void clear() throws IOException {
+  /// Returns whether the outcome is the node's first or changes its reach.
+  private boolean count(InetAddress node, boolean answered) {
+    var before = reach(node);
+    int missed = answered ? 0 : Math.min(misses.getOrDefault(node, MISSES_MAX) + 1, MISSES_MAX);
+    return misses.put(node, missed) == null || reach(node) != before;
+  }
+
+  synchronized void clear() throws IOException {
     for (var probe : open.values()) {
       probe.channel().close();
     }
     open.clear();
-    answers.clear();
+    misses.clear();
   }
 
-  private static SocketChannel connect(InetAddress from, InetSocketAddress to) throws IOException {
-    var channel = SocketChannel.open();
+  private static SocketChannel connect(Tunnel tunnel, InetAddress from, InetAddress to)
+      throws IOException {
+    var channel = tunnel.host().call(SocketChannel::open);
     try {
       channel.configureBlocking(false);
-      channel.bind(new InetSocketAddress(from, 0)).connect(to);
+      channel
+          .bind(new InetSocketAddress(from, 0))
+          .connect(new InetSocketAddress(to, tunnel.port()));
     } catch (IOException e) {
       // No route: this probe stays unanswered, and the other peers get theirs.
       channel.close();

@@ -62,6 +62,7 @@ final class HttpExchange implements Session {
     keepClient = HttpRules.isHttp11(request) && HttpUtil.isKeepAlive(request);
     repeatable = HttpRules.isRepeatable(request);
     HttpRules.removeHopHeaders(request);
+    HttpRules.removeLookalikes(request);
     HttpRules.addClient(request, relay.origin.client().getAddress());
   }
 

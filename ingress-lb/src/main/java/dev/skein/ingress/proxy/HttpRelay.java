@@ -29,6 +29,11 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   /// reset, which could overtake the answer.
   private static final long LINGER_SECONDS = 5;
 
+  /// How long a client may take for a request's head, or leave an answer unread. Replicas can't
+  /// limit that: they don't see such clients. Longer than load balancers keep idle connections (60
+  /// s).
+  private static final long STALL_NANOS_MAX = TimeUnit.SECONDS.toNanos(75);
+
   final TcpListener listener;
   final MeshLoop loop;
   final PipelineSocket client;
@@ -41,6 +46,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   private @Nullable HttpExchange exchange;
   private @Nullable Future<?> linger;
   private boolean finished;
+  private long progressNanos;
 
   HttpRelay(TcpListener listener, MeshLoop loop, StreamSocket socket, Origin origin) {
     this.listener = listener;
@@ -57,7 +63,8 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
             return HttpRules.hasNoBody(exchange == null ? null : exchange.request, response);
           }
         };
-    loop.httpClients.add(this);
+    progressed();
+    loop.watch(this);
     var _ = client.closeFuture().addListener(_ -> closed());
     client.start(null, new HttpRequestDecoder(HttpRules.limits()), encoder, this);
   }
@@ -118,6 +125,22 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
     }
   }
 
+  /// Ends the connection if the mesh has waited too long for the client.
+  void endIfStalled(long nowNanos) {
+    if (nowNanos - progressNanos < STALL_NANOS_MAX) {
+      return;
+    }
+    if (finished || !client.isWritable()) {
+      client.reset();
+    } else if (exchange == null) {
+      finish();
+    }
+  }
+
+  private void progressed() {
+    progressNanos = loop.nanoTime.getAsLong();
+  }
+
   void close() {
     var _ = client.close();
   }
@@ -153,6 +176,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
   }
 
   private void endExchange() {
+    progressed();
     if (exchange != null) {
       exchange.end();
       exchange = null;
@@ -182,6 +206,7 @@ final class HttpRelay extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext context) {
+    progressed();
     advanceLater();
   }
 

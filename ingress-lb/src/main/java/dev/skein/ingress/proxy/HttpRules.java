@@ -17,6 +17,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,15 @@ final class HttpRules {
   /// Headers that stay even if `Connection` names them.
   private static final Set<String> KEPT =
       Set.of("content-length", "transfer-encoding", "host", "upgrade");
+
+  /// CGI and its heirs read these as the headers with hyphens.
+  private static final List<String> LOOKALIKES =
+      List.of(
+          "Content_Length",
+          "Transfer_Encoding",
+          "X_Forwarded_For",
+          "X-Forwarded_For",
+          "X_Forwarded-For");
 
   private static final Set<HttpMethod> SAFE =
       Set.of(HttpMethod.GET, HttpMethod.HEAD, HttpMethod.OPTIONS);
@@ -96,16 +106,28 @@ final class HttpRules {
   /// Removes the headers that concern only the connection on which the message came.
   static void removeHopHeaders(HttpMessage message) {
     var headers = message.headers();
-    if (isUpgrade(message)) {
-      // The next hop takes part in the upgrade and needs its headers.
-      return;
-    }
+    // With HTTP/2 the client would stay with one replica and write its own `X-Forwarded-For`.
+    boolean upgrade =
+        isUpgrade(message)
+            && !String.join(",", headers.getAll("Upgrade"))
+                .toLowerCase(Locale.ROOT)
+                .contains("h2c");
     for (var name : String.join(",", headers.getAll("Connection")).split(",", -1)) {
       if (!KEPT.contains(name.strip().toLowerCase(Locale.ROOT))) {
         headers.remove(name.strip());
       }
     }
     headers.remove("Connection").remove("Keep-Alive").remove("Proxy-Connection");
+    if (upgrade) {
+      headers.set("Connection", "Upgrade");
+    } else {
+      headers.remove("Upgrade");
+    }
+  }
+
+  /// Removes the headers that a replica could take for those that the mesh vouches for.
+  static void removeLookalikes(HttpRequest request) {
+    LOOKALIKES.forEach(request.headers()::remove);
   }
 
   /// Appends the client to `X-Forwarded-For`.

@@ -11,6 +11,7 @@ import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,6 +47,7 @@ final class MeshLoop {
 
   private final ArrayDeque<LoopSocket> closing = new ArrayDeque<>();
   private @Nullable ByteBuf scratch;
+  private boolean watching;
 
   MeshLoop(IoEventLoop io, Transport transport, LongSupplier nanoTime, long connectTimeoutNanos) {
     this.io = io;
@@ -56,6 +58,20 @@ final class MeshLoop {
 
   void execute(Runnable task) {
     io.execute(task);
+  }
+
+  /// Adds a client to [#httpClients], which are checked for stalls once a second.
+  void watch(HttpRelay client) {
+    httpClients.add(client);
+    if (!watching) {
+      watching = true;
+      var _ = io.scheduleWithFixedDelay(this::endStalled, 1, 1, TimeUnit.SECONDS);
+    }
+  }
+
+  private void endStalled() {
+    long now = nanoTime.getAsLong();
+    List.copyOf(httpClients).forEach(each -> each.endIfStalled(now));
   }
 
   /// An empty buffer of [#READ_BYTES_MAX], valid during the current event only.

@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -128,6 +129,31 @@ class KernelMeshTest {
         "table ip wall { chain input { type filter hook input priority 0; udp dport 4789 drop; };"
             + " }");
     assertThat(site.first.ask()).isEqualTo("far 10.9.0.1");
+  }
+
+  @Test
+  void theProxyTakesOverWhenANodeHasTheLinkButNoRules() throws IOException {
+    site.apply(far);
+    site.second.mesh.close();
+    site.second.host.nft(Ruleset.DELETE);
+    Await.until(
+        "the kernel gives up the port",
+        () -> !site.first.run("nft", "list ruleset").contains("numgen"));
+    assertThat(site.first.ask()).isEqualTo("far 10.9.0.1");
+  }
+
+  @Test
+  void aDeadNodeCostsNoNewClientAlthoughItsReplicaIsStillListed() throws Exception {
+    bothTasksSeeTheClient();
+    site.second.run("ip", "link", "set", "eth0", "down");
+    var clients = Stream.generate(() -> Site.background(site.first::ask)).limit(32).toList();
+    for (var client : clients) {
+      assertThat(client.get()).isEqualTo("near " + Site.CLIENT);
+    }
+    site.second.run("ip", "link", "set", "eth0", "up");
+    Await.until(
+        "the node is used again",
+        () -> assertDoesNotThrow(site.first::ask).equals("far " + Site.CLIENT));
   }
 
   @Test

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -47,6 +48,7 @@ class HttpMeshTest {
   private final Set<String> drained = ConcurrentHashMap.newKeySet();
   private final PortOptions.Builder options =
       PortOptions.newBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP);
+  private final AtomicLong skippedNanos = new AtomicLong();
   private final ProxyMesh mesh;
   private final ServerSocket scripted = new ServerSocket(0, 10, NODE);
   private final TestClient client;
@@ -55,7 +57,7 @@ class HttpMeshTest {
     mesh =
         new ProxyMesh(
             MeshConfig.defaults(NODE).withEventLoopThreads(1).withPreferNative(preferNative),
-            System::nanoTime);
+            () -> System.nanoTime() + skippedNanos.get());
     mesh.onDrained(drained::add);
     scripted.setSoTimeout(60_000);
     apply(endpoint("scripted", scripted.getLocalPort()));
@@ -214,6 +216,48 @@ class HttpMeshTest {
     assertThat(head(accept()))
         .containsIgnoringCase("Content-Length: 1")
         .doesNotContainIgnoringCase("secret");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"h2c", "websocket"})
+  void aClientCannotHideItsAddress(String upgrade) throws IOException {
+    client.send(
+        POST
+            + "Connection: upgrade, X-Forwarded-For\r\nx_forwarded_for: forged\r\n"
+            + "Upgrade: "
+            + upgrade
+            + "\r\n\r\n");
+    assertThat(head(accept())).containsOnlyOnce("X-Forwarded-For").doesNotContain("forged", "h2c");
+  }
+
+  @Test
+  void stalledClientsAreLetGoButNotOneWhoseReplicaIsSlow() throws IOException {
+    client.send(GET);
+    var slow = accept();
+    head(slow);
+    try (var halfHead = new TestClient(NODE, port);
+        var deaf = new TestClient(NODE, port)) {
+      halfHead.send(POST);
+      deaf.send(GET);
+      var endless = accept();
+      head(endless);
+      Thread.startVirtualThread(
+          new FutureTask<>(
+              () -> {
+                send(endless, "HTTP/1.1 200 OK\r\n\r\n");
+                while (true) {
+                  send(endless, "x".repeat(100_000));
+                }
+              }));
+      Await.until(
+          "only the waiting client is left",
+          () -> {
+            skippedNanos.addAndGet(Duration.ofMinutes(2).toNanos());
+            return mesh.stats().ports().getFirst().open() == 1;
+          });
+    }
+    send(slow, OK);
+    assertThat(answer()).isEqualTo("ok");
   }
 
   @Test

@@ -8,15 +8,14 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -26,53 +25,67 @@ import org.jspecify.annotations.Nullable;
 /// to the service with ready endpoints, and the other's endpoints only drain.
 record EndpointTables(EndpointTable table, Set<String> unreachable) {
 
-  /// Converts the table.
+  /// Converts one service.
   ///
-  /// @return the table, and the draining endpoints that it lacks because they have no port or no
+  /// @return its ports, and the draining endpoints that they lack because they have no port or no
   ///     address: no mesh has a connection to them
-  static EndpointTables of(List<MeshService> services) {
-    var owners = new LinkedHashMap<PortKey, MeshService>();
-    var endpoints = new LinkedHashMap<PortKey, Map<String, Endpoint>>();
-    for (var service : services) {
-      var serves = service.getEndpointsList().stream().anyMatch(each -> !each.getDraining());
-      for (var port : service.getPortsList()) {
-        var key = new PortKey(port.getPublishedPort(), protocol(port));
-        if (serves || !owners.containsKey(key)) {
-          owners.put(key, service);
-        }
-        var behind = endpoints.computeIfAbsent(key, ignored -> new LinkedHashMap<>());
-        for (var endpoint : service.getEndpointsList()) {
-          var at = portFor(endpoint, port);
-          if (at != null && literal(endpoint.getAddr()) != null) {
-            behind.put(endpoint.getTaskId(), endpoint(endpoint, at));
-          }
+  static EndpointTables of(MeshService service) {
+    var unreachable = new HashSet<String>();
+    service.getEndpointsList().stream()
+        .filter(MeshEndpoint::getDraining)
+        .forEach(each -> unreachable.add(each.getTaskId()));
+    var ports = new ArrayList<PublishedPort>();
+    for (var port : service.getPortsList()) {
+      var behind = new LinkedHashMap<String, Endpoint>();
+      for (var endpoint : service.getEndpointsList()) {
+        var at = portFor(endpoint, port);
+        if (at != null && literal(endpoint.getAddr()) != null) {
+          behind.put(endpoint.getTaskId(), endpoint(endpoint, at));
         }
       }
+      unreachable.removeAll(behind.keySet());
+      ports.add(
+          new PublishedPort(
+              service.getServiceId(),
+              port.getPublishedPort(),
+              protocol(port),
+              List.copyOf(behind.values()),
+              service.hasHoldTime() ? Times.duration(service.getHoldTime()) : null,
+              port.getOptions()));
     }
-    var ports = new ArrayList<PublishedPort>(owners.size());
-    var reachable = new HashSet<String>();
-    owners.forEach(
-        (key, owner) -> {
-          var behind = endpoints.getOrDefault(key, Map.of());
-          reachable.addAll(behind.keySet());
-          ports.add(
-              new PublishedPort(
-                  owner.getServiceId(),
-                  key.port(),
-                  key.protocol(),
-                  List.copyOf(behind.values()),
-                  owner.hasHoldTime() ? Times.duration(owner.getHoldTime()) : null,
-                  options(owner, key)));
-        });
+    return new EndpointTables(tableOf(ports), unreachable);
+  }
+
+  /// Joins the services' tables. A port of only one service stays the same object, so the mesh sees
+  /// at once that it has not changed.
+  static EndpointTables join(Collection<EndpointTables> services) {
+    var ports = new ArrayList<PublishedPort>();
     var unreachable = new HashSet<String>();
     for (var service : services) {
-      for (var endpoint : service.getEndpointsList()) {
-        if (endpoint.getDraining() && !reachable.contains(endpoint.getTaskId())) {
-          unreachable.add(endpoint.getTaskId());
-        }
-      }
+      ports.addAll(service.table.ports());
+      unreachable.addAll(service.unreachable);
     }
-    return new EndpointTables(new EndpointTable(ports), unreachable);
+    return new EndpointTables(tableOf(ports), unreachable);
+  }
+
+  private static EndpointTable tableOf(List<PublishedPort> ports) {
+    var byKey = new LinkedHashMap<PortKey, PublishedPort>();
+    ports.forEach(port -> byKey.merge(port.key(), port, EndpointTables::shared));
+    return new EndpointTable(List.copyOf(byKey.values()));
+  }
+
+  private static PublishedPort shared(PublishedPort first, PublishedPort second) {
+    var owner = second.endpoints().stream().anyMatch(Endpoint::ready) ? second : first;
+    var behind = new LinkedHashMap<String, Endpoint>();
+    first.endpoints().forEach(each -> behind.put(each.taskId(), each));
+    second.endpoints().forEach(each -> behind.put(each.taskId(), each));
+    return new PublishedPort(
+        owner.serviceId(),
+        owner.port(),
+        owner.protocol(),
+        List.copyOf(behind.values()),
+        owner.holdTime(),
+        owner.options());
   }
 
   private static Endpoint endpoint(MeshEndpoint endpoint, PortConfig at) {
@@ -83,14 +96,6 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
         at.getPublishedPort(),
         endpoint.getDraining() ? Endpoint.State.DRAINING : Endpoint.State.READY,
         inside == null ? null : new InetSocketAddress(inside, at.getTargetPort()));
-  }
-
-  private static PortOptions options(MeshService owner, PortKey key) {
-    return owner.getPortsList().stream()
-        .filter(port -> port.getPublishedPort() == key.port() && protocol(port) == key.protocol())
-        .findFirst()
-        .orElseThrow()
-        .getOptions();
   }
 
   /// Null if this machine can't use the address. Nodes tell their own, and one may name an

@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.proto.v1.MeshService;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,6 +30,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   private final AtomicBoolean applying = new AtomicBoolean();
   private volatile Set<Integer> published = Set.of();
   private Map<?, String> failed = Map.of();
+  private Map<MeshService, EndpointTables> converted = Map.of();
 
   /// @param apply applies a table to the mesh
   /// @param letGo gets the draining endpoints to which this mesh can't have a connection
@@ -63,7 +65,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
 
   private void applyAll() {
     for (var next = latest.getAndSet(null); next != null; next = latest.getAndSet(null)) {
-      var tables = EndpointTables.of(next);
+      var tables = convert(next);
       warn(apply.apply(tables.table()));
       tables.unreachable().forEach(letGo);
     }
@@ -72,6 +74,17 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
       // This table came after the last check, but before `applying` was cleared.
       schedule();
     }
+  }
+
+  /// Converts only the services that differ from the last table's.
+  private EndpointTables convert(List<MeshService> services) {
+    var next = new LinkedHashMap<MeshService, EndpointTables>();
+    for (var service : services) {
+      var known = converted.get(service);
+      next.put(service, known == null ? EndpointTables.of(service) : known);
+    }
+    converted = next;
+    return EndpointTables.join(next.values());
   }
 
   private void warn(MeshStatus status) {

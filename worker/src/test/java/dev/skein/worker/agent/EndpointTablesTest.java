@@ -37,7 +37,7 @@ final class EndpointTablesTest {
   @Test
   void eachPublishedPortLeadsToWhatTheNodesAssignedToItsTarget() {
     var tables =
-        EndpointTables.of(
+        convert(
             List.of(
                 service(
                     "s1",
@@ -71,7 +71,7 @@ final class EndpointTablesTest {
         service("new", List.of(port(8080, 80)), endpoint("t2", false, port(20_002, 80)));
 
     for (var order : List.of(List.of(old, successor), List.of(successor, old))) {
-      assertThat(EndpointTables.of(order).table().ports())
+      assertThat(convert(order).table().ports())
           .singleElement()
           .satisfies(
               published -> {
@@ -83,8 +83,12 @@ final class EndpointTablesTest {
     }
   }
 
+  private static EndpointTables convert(List<MeshService> services) {
+    return EndpointTables.join(services.stream().map(EndpointTables::of).toList());
+  }
+
   private static EndpointTables behindOnePort(MeshEndpoint... endpoints) {
-    return EndpointTables.of(List.of(service("s1", List.of(port(8080, 80)), endpoints)));
+    return convert(List.of(service("s1", List.of(port(8080, 80)), endpoints)));
   }
 
   @Test

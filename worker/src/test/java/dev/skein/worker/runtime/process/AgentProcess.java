@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.process;
 
+import com.google.protobuf.Message;
 import dev.skein.model.Defaults;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogPolicy;
@@ -50,7 +51,12 @@ final class AgentProcess {
       throws Exception {
     var classPath = new ArrayList<String>();
     for (var type :
-        List.of(AgentProcess.class, ProcessRuntime.class, Defaults.class, Logger.class)) {
+        List.of(
+            AgentProcess.class,
+            ProcessRuntime.class,
+            Defaults.class,
+            Message.class,
+            Logger.class)) {
       var source = Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
       var target = classes.resolve(classPath.size() + "-" + source.getFileName());
       copy(source, target);

@@ -15,13 +15,17 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Docker's unmodified client works with a worker's containers, and `skein exec` reaches them
 /// through the manager. Needs root.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class EngineStoryTest {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final String WEB = "$(docker ps -qf label=com.docker.swarm.service.name=web)";
@@ -54,7 +58,7 @@ final class EngineStoryTest {
             image);
     skein.ok(words("network create -d overlay --attachable open"));
     skein.ok(words("network create -d overlay closed"));
-    var create = "service create -d --constraint node.role==worker --stop-signal KILL --name ";
+    var create = "service create -d --constraint node.hostname==w1 --stop-signal KILL --name ";
     skein.ok(
         words(create + "web --network open ? sh -c 'echo ready; exec httpd -f -h /etc'", image));
     skein.ok(words(create + "plain skein/process sleep 9999"));
@@ -99,13 +103,26 @@ final class EngineStoryTest {
                     + WEB
                     + " hostname)"))
         .startsWith("10.");
-    assertThat(sh("docker top " + WEB)).contains("httpd -f");
+    eventually("docker top " + WEB, "httpd -f");
+    // As Portainer's agent finds its network.
+    assertThat(
+            sh(
+                "docker network inspect -f '{{.Scope}} {{.Ingress}}' $(docker inspect -f"
+                    + " '{{.NetworkSettings.Networks.open.NetworkID}}' "
+                    + WEB
+                    + ")"))
+        .isEqualTo("swarm false");
+    assertThat(sh("docker inspect " + WEB)).doesNotContain("\"Health\": {");
     assertThat(sh("docker stats --no-stream --format '{{.Name}} {{.MemUsage}}' " + WEB))
         .matches("web\\.1\\.\\w+ [1-9].*iB / .*");
     assertThat(sh("docker info -f '{{.ContainersRunning}} {{.Images}}'")).matches("[1-9] 1");
     assertThat(sh("docker system df")).containsPattern("Images +1 +1 ");
-    assertThat(skein.ok("logs", "web")).contains("ready");
-    assertThat(skein.ok("stats")).contains("web.1", "plain.1");
+    Await.until(
+        "it has logged", PATIENCE, () -> assertThat(skein.ok("logs", "web")).contains("ready"));
+    Await.until(
+        "both are measured",
+        PATIENCE,
+        () -> assertThat(skein.ok("stats")).contains("web.1", "plain.1"));
   }
 
   @ParameterizedTest
@@ -127,7 +144,8 @@ final class EngineStoryTest {
       shell.expect("42x");
       // Docker's client misses a change that comes just after its start.
       try (var _ =
-          start("while :; do for n in 41 40; do stty -F $(cat tty) rows $n; sleep 1; done; done")) {
+          start(
+              "while :; do for n in 40 41; do stty -F $(cat tty) rows $n; sleep 0.5; done; done")) {
         shell.expect("40 91");
       }
       shell.type("exit 7");
@@ -180,6 +198,51 @@ final class EngineStoryTest {
   }
 
   @Test
+  void aCommandEndsAlthoughItsChildWritesOn() throws Exception {
+    assertThat(
+            sh(
+                5,
+                "docker exec "
+                    + WEB
+                    + " sh -c 'echo own; while echo child; do sleep 0.2; done & exit 5'"))
+        .startsWith("own");
+  }
+
+  @Test
+  void aClientAttachesUntilTheContainerIsStopped() throws Exception {
+    sh("docker run -di --name shell $IMAGE sh");
+    try (var attached = start("docker attach shell")) {
+      attached.type("trap 'exit 9' TERM; echo armed; while :; do sleep 0.1; done");
+      attached.expect("armed");
+      sh("docker stop -t 100 shell");
+      attached.end(9);
+    }
+    sh("docker rm shell");
+  }
+
+  @Test
+  void aTasksHealthIsShownAndItsChangesAreEvents() throws Exception {
+    skein.ok(
+        words(
+            "service create -d --constraint node.hostname==w1 --stop-signal KILL --name frail"
+                + " --restart-condition none --health-cmd 'test ! -e /ill' --health-interval 500ms"
+                + " --health-retries 2 ? sleep 999",
+            lab.sandbox().orElseThrow().image()));
+    try (var events = start("docker events --since 1 -f event=health_status")) {
+      events.expect("health_status: healthy");
+      var id = sh("docker ps -qf health=healthy");
+      assertThat(
+              sh(
+                  "docker inspect -f '{{.State.Health.Status}} {{.Config.Healthcheck.Interval}}' "
+                      + id))
+          .isEqualTo("healthy 500ms");
+      sh("touch /proc/$(docker inspect -f '{{.State.Pid}}' " + id + ")/root/ill");
+      events.expect("health_status: unhealthy");
+    }
+    skein.ok("service", "rm", "frail");
+  }
+
+  @Test
   void aOneOffContainerKeepsItsFilesAndLogUntilItIsRemoved() throws Exception {
     sh(
         "docker run -d --name once -l story=once -v /data $IMAGE sh -c 'printf x >> /n; printf y >>"
@@ -206,7 +269,7 @@ final class EngineStoryTest {
 
   @Test
   void oneOffContainersPublishPortsAndJoinAttachableNetworks() throws Exception {
-    var fetch = " timeout 10 wget -qO- http://web/hosts";
+    var fetch = " timeout 3 wget -qO- http://web/hosts";
     eventually("docker run --rm --network open $IMAGE" + fetch, "localhost");
     assertThat(sh(125, "docker run --rm --network closed $IMAGE true")).contains("attachable");
     sh("docker run -d --name door -p 8099:80 $IMAGE httpd -f -h /etc");
@@ -241,10 +304,13 @@ final class EngineStoryTest {
         .contains("not a swarm manager");
   }
 
+  /// Late, because a slow restart replaces the tasks.
   @Test
+  @Order(Order.DEFAULT + 1)
   void aContainerAndItsDockerSocketOutliveTheDaemon() throws Exception {
+    sh(4, "docker run --name over $IMAGE sh -c 'exit 4'");
     sh(
-        "docker run -d --name tool --read-only --network open -v"
+        "docker run -d --rm --name tool --read-only --network open -v"
             + " /var/run/docker.sock:/docker.sock:ro $IMAGE sleep 999");
     var pid = sh("docker inspect -f '{{.State.Pid}}' tool");
     var throughIt = "docker -H unix:///proc/" + pid + "/root/docker.sock ps";
@@ -253,7 +319,23 @@ final class EngineStoryTest {
     lab.node("w1").start();
     eventually(throughIt, "tool");
     awaitTasks();
-    eventually("docker exec tool timeout 10 wget -qO- http://web/hosts", "localhost");
-    sh("docker rm -f tool");
+    eventually("docker exec tool timeout 3 wget -qO- http://web/hosts", "localhost");
+    sh("docker kill tool");
+    assertThat(sh("docker ps -aqf name=^tool$")).isEmpty();
+    assertThat(sh("docker wait over && docker rm over")).startsWith("4");
+    try (var events =
+        start("printf first:; docker events --since 1 -f container=over --format '{{.Action}}'")) {
+      events.expect("first:destroy");
+    }
+  }
+
+  /// Last, because it leaves no worker.
+  @Test
+  @Order(Order.DEFAULT + 2)
+  void aFollowerPassesCommandsOn() throws Exception {
+    skein.ok("node", "promote", "w1");
+    eventually("docker node inspect -f '{{.ManagerStatus.Reachability}}' self", "reachable");
+    // The command ends while input is on its way.
+    eventually("yes hello | SKEIN_HOST=$DOCKER_HOST $SKEIN exec -i web head -1", "hello");
   }
 }

@@ -20,6 +20,7 @@ import dev.skein.proto.v1.ContainerSignal;
 import dev.skein.proto.v1.ContainerStats;
 import dev.skein.proto.v1.ContainerWait;
 import dev.skein.proto.v1.LogsRequest;
+import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
@@ -28,7 +29,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// `/containers`: this node's containers, both those of tasks and one-off ones.
@@ -288,6 +290,8 @@ final class ContainerRoutes {
     return new Response.Stream(
         "application/json",
         sink -> {
+          var gone = new CountDownLatch(1);
+          Context.current().addListener(_ -> gone.countDown(), Runnable::run);
           var before = ContainerStats.getDefaultInstance();
           for (var now = sample(container); now != null; now = sample(container)) {
             // The use of the processor takes two samples.
@@ -299,7 +303,9 @@ final class ContainerRoutes {
               }
             }
             before = now;
-            LockSupport.parkNanos(STATS_PERIOD.toNanos());
+            if (gone.await(STATS_PERIOD.toNanos(), TimeUnit.NANOSECONDS)) {
+              return;
+            }
           }
         });
   }

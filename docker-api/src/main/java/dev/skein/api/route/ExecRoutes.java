@@ -82,8 +82,9 @@ final class ExecRoutes {
 
   private static ExecConfig config(Request request) {
     var json = request.json();
-    // Docker's Python library repeats the path's parameter.
+    // Docker's Python library and Portainer repeat the path's parameter.
     json.remove("Container");
+    json.remove("id");
     var config = ProtoJson.fromJson(json, ExecConfig.getDefaultInstance(), false);
     if (config.getCmdCount() == 0) {
       throw badRequest("No exec command specified");

@@ -100,7 +100,7 @@ final class ExecStream {
 
   private void carry(
       BlockingClientCall<?, ExecOutput> call, Response.Source source, Response.Sink sink) {
-    var input = Thread.ofVirtual().name("api-exec-input").start(() -> carryInput(source));
+    var input = Thread.ofVirtual().name("api-exec-input").start(() -> carryInput(source, call));
     try {
       exitCode = carryOutput(call, endsWithClient() ? sink : forgiving(sink));
     } catch (IOException | InterruptedException clientGone) {
@@ -129,14 +129,19 @@ final class ExecStream {
     };
   }
 
-  private void carryInput(Response.Source source) {
+  private void carryInput(Response.Source source, BlockingClientCall<?, ExecOutput> call) {
     try {
       for (var more = run.getConfig().getAttachStdin(); more; ) {
         var bytes = source.read();
         stub.send(ExecInput.newBuilder().setId(run.getId()).setStdin(bytes).build());
         more = !bytes.isEmpty();
       }
-    } catch (StatusException | InterruptedException over) {
+    } catch (StatusException e) {
+      if (relayed && e.getStatus().getCode() != Status.Code.NOT_FOUND) {
+        // Or the command would wait for the rest for ever.
+        call.cancel("the command's input broke off: " + Failures.message(e.getStatus()), null);
+      }
+    } catch (InterruptedException over) {
       // The output tells how the command ended.
     }
   }
@@ -145,7 +150,10 @@ final class ExecStream {
       throws IOException, InterruptedException {
     while (true) {
       try {
-        var output = relayed ? call.read(PROBE_SECONDS, TimeUnit.SECONDS) : call.read();
+        var output =
+            endsWithClient() && isFramed()
+                ? call.read(PROBE_SECONDS, TimeUnit.SECONDS)
+                : call.read();
         if (output == null || output.hasExitCode()) {
           return output == null ? UNKNOWN : output.getExitCode();
         } else if (output.hasStdout() && run.getConfig().getAttachStdout()) {

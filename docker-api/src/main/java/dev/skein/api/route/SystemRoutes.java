@@ -21,6 +21,13 @@ final class SystemRoutes {
   /// The capabilities that are task runtimes.
   private static final Set<String> RUNTIMES = Set.of("process", "container");
 
+  /// Portainer's forms offer only these.
+  private static final Map<String, List<String>> DRIVERS =
+      Map.of(
+          "Volume", List.of("local"),
+          "Network", List.of("overlay"),
+          "Log", List.of("json-file", "local"));
+
   private final ApiConfig config;
   private final LocalNode node;
   private final SwarmInfo swarmInfo;
@@ -126,6 +133,8 @@ final class SystemRoutes {
     }
     if (json.getAsJsonObject("Runtimes").has("container")) {
       json.addProperty("Driver", "overlayfs");
+      json.addProperty("LoggingDriver", "json-file");
+      json.addProperty("CgroupDriver", "cgroupfs");
       inventory.count(json);
     }
     json.addProperty("LiveRestoreEnabled", true);
@@ -152,9 +161,12 @@ final class SystemRoutes {
 
   private static JsonObject plugins() {
     var json = new JsonObject();
-    for (var kind : List.of("Volume", "Network", "Log")) {
-      json.add(kind, new JsonArray());
-    }
+    DRIVERS.forEach(
+        (kind, names) -> {
+          var drivers = new JsonArray();
+          names.forEach(drivers::add);
+          json.add(kind, drivers);
+        });
     return json;
   }
 

@@ -4,6 +4,7 @@ import dev.skein.model.TaskStates;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
@@ -74,6 +75,7 @@ public final class Agent implements AutoCloseable {
   private boolean stopping;
   private Consumer<Node> nodeListeners;
   private BiConsumer<String, Channel> invitations = (_, _) -> {};
+  private BiConsumer<String, HealthState> healthListener = (_, _) -> {};
   private volatile @Nullable ManagerSession session;
   private volatile @Nullable Duration period;
   private volatile boolean closed;
@@ -156,6 +158,11 @@ public final class Agent implements AutoCloseable {
   /// Adds a listener for this node's own object. It must not block. Call this before [#start].
   public void onNode(Consumer<Node> another) {
     nodeListeners = nodeListeners.andThen(another);
+  }
+
+  /// Sets who hears that a task's health has changed. It must not block. Call this before [#start].
+  public void onHealth(BiConsumer<String, HealthState> handler) {
+    healthListener = handler;
   }
 
   /// One of the node's current tasks.
@@ -328,7 +335,7 @@ public final class Agent implements AutoCloseable {
               files.release(last.assignment());
             }
           } else {
-            tasks.put(id, task);
+            tellHealth(tasks.put(id, task), task);
             runner.stopUnwantedFetch(id);
             if (TaskStates.isTerminal(task.state())) {
               // Also frees the ports of a task that was prepared but never started.
@@ -353,6 +360,13 @@ public final class Agent implements AutoCloseable {
           }
         }
       }
+    }
+  }
+
+  private void tellHealth(@Nullable WorkerTask before, WorkerTask task) {
+    var health = task.status().getHealth().getStatus();
+    if (before != null && before.status().getHealth().getStatus() != health) {
+      healthListener.accept(task.id(), health);
     }
   }
 

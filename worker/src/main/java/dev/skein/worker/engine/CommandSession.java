@@ -7,17 +7,27 @@ import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.os.Pipe;
 import java.io.IOException;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
 /// A session with a command of its own.
 final class CommandSession implements Session {
+  /// What a command left in the background may keep its pipes open, and write on. After the
+  /// command's end a pipe is waited for this long in all. Waiting for the client does not count.
+  private static final long LATE_MILLIS_MAX = 2500;
+
+  /// More than the pipes can hold when the command ends.
+  private static final int LATE_BYTES_MAX = 4 << 20;
+
   private final UserCommand command;
+  private final InstantSource clock;
   private final boolean terminal;
   private volatile boolean ended;
 
-  CommandSession(UserCommand command, boolean terminal) {
+  CommandSession(UserCommand command, boolean terminal, InstantSource clock) {
+    this.clock = clock;
     this.command = command;
     this.terminal = terminal;
   }
@@ -46,18 +56,26 @@ final class CommandSession implements Session {
 
   private Pipe copy(Pipe pipe, boolean isStdout, Calls.Sink<ExecOutput> sink)
       throws IOException, InterruptedException {
-    while (true) {
-      // What the command left in the background may keep the pipe open: then silence ends it.
-      var afterEnd = ended;
+    var lateMillis = 0L;
+    var lateBytes = 0;
+    while (lateMillis < LATE_MILLIS_MAX && lateBytes < LATE_BYTES_MAX) {
+      var late = ended;
+      var before = clock.millis();
       var bytes = pipe.read();
-      if (bytes == null || (bytes.isEmpty() && afterEnd)) {
-        return pipe;
+      if (bytes == null) {
+        break;
+      }
+      if (late) {
+        // A longer read means that the daemon stood still.
+        lateMillis += Math.clamp(clock.millis() - before, 0, Pipe.POLL_MILLIS);
+        lateBytes += bytes.size();
       }
       if (!bytes.isEmpty()) {
         var output = ExecOutput.newBuilder();
         sink.send((isStdout ? output.setStdout(bytes) : output.setStderr(bytes)).build());
       }
     }
+    return pipe;
   }
 
   @Override

@@ -29,7 +29,8 @@ final class ContainerEvents {
 
   private final InstantSource clock;
   private final Deque<Event> past = new ArrayDeque<>();
-  private final List<Consumer<Event>> listeners = new CopyOnWriteArrayList<>();
+  private final List<Consumer<Event>> readers = new CopyOnWriteArrayList<>();
+  private final List<Consumer<Event>> waiters = new CopyOnWriteArrayList<>();
 
   /// Ends a subscription.
   interface Subscription extends AutoCloseable {
@@ -46,41 +47,51 @@ final class ContainerEvents {
   }
 
   synchronized void publish(ContainerInfo container, String action, Map<String, String> details) {
-    var event =
-        Event.newBuilder()
-            .setType("container")
-            .setAction(action)
-            .setActorId(container.getId())
-            .setTime(Times.timestamp(clock.instant()))
-            .putAllAttributes(container.getConfig().getLabelsMap())
-            .putAttributes("name", container.getName().substring(1))
-            .putAttributes("image", container.getConfig().getImage())
-            .putAllAttributes(details)
-            .build();
+    var event = event(container, action, details);
     if (past.size() == KEPT) {
       past.removeFirst();
     }
     past.addLast(event);
-    listeners.forEach(listener -> listener.accept(event));
+    waiters.forEach(waiter -> waiter.accept(event));
+    readers.forEach(reader -> reader.accept(event));
+  }
+
+  /// Tells only those who wait for the container what an earlier daemon has published already.
+  synchronized void repeat(ContainerInfo container, String action, Map<String, String> details) {
+    waiters.forEach(waiter -> waiter.accept(event(container, action, details)));
+  }
+
+  private Event event(ContainerInfo container, String action, Map<String, String> details) {
+    return Event.newBuilder()
+        .setType("container")
+        .setAction(action)
+        .setActorId(container.getId())
+        .setTime(Times.timestamp(clock.instant()))
+        .putAllAttributes(container.getConfig().getLabelsMap())
+        .putAttributes("name", container.getName().substring(1))
+        .putAttributes("image", container.getConfig().getImage())
+        .putAllAttributes(details)
+        .build();
   }
 
   /// @param listener runs on the publisher's thread, so it must be quick
   Subscription subscribe(String containerId, Consumer<Event> listener) {
-    return subscribe(
+    Consumer<Event> waiter =
         event -> {
           if (event.getActorId().equals(containerId)) {
             listener.accept(event);
           }
-        },
-        false);
+        };
+    waiters.add(waiter);
+    return () -> waiters.remove(waiter);
   }
 
   private synchronized Subscription subscribe(Consumer<Event> listener, boolean withPast) {
     if (withPast) {
       past.forEach(listener);
     }
-    listeners.add(listener);
-    return () -> listeners.remove(listener);
+    readers.add(listener);
+    return () -> readers.remove(listener);
   }
 
   /// Sends an empty event, then those of the request's time.

@@ -69,6 +69,10 @@ final class ContainerInfos {
         .putLabels(SWARM + "task", "")
         .putLabels(SWARM + "task.id", container.id())
         .putLabels(SWARM + "task.name", name);
+    var options = container.spec().container();
+    if (options != null && options.spec().hasHealthcheck()) {
+      info.getConfigBuilder().setHealthcheck(options.spec().getHealthcheck());
+    }
     var limits = container.spec().limits();
     info.getHostConfigBuilder()
         .setNetworkMode("default")

@@ -195,6 +195,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
               request.getSignal().isEmpty() ? Signal.KILL : Signal.parse(request.getSignal());
           if (signal.equals(Signal.KILL)) {
             end(container, signal, Duration.ZERO);
+            containers.oneOffs().ended(container.getId());
           } else {
             announce(container, signal);
             runtime.signal(container.getId(), signal);

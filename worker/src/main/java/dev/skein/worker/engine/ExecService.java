@@ -16,6 +16,7 @@ import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -33,10 +34,12 @@ final class ExecService extends ExecGrpc.ExecImplBase {
 
   private final NodeContainers containers;
   private final ProcessRuntime processes;
+  private final InstantSource clock;
   private final Semaphore room = new Semaphore(SESSIONS_MAX);
   private final Map<String, Session> sessions = new ConcurrentHashMap<>();
 
-  ExecService(NodeContainers containers, ProcessRuntime processes) {
+  ExecService(NodeContainers containers, ProcessRuntime processes, InstantSource clock) {
+    this.clock = clock;
     this.containers = containers;
     this.processes = processes;
   }
@@ -79,7 +82,8 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     var access = containers.runtime().access();
     return new CommandSession(
         access.find(run.getTarget()).isPresent() ? access.start(run) : processes.start(run),
-        run.getConfig().getTty());
+        run.getConfig().getTty(),
+        clock);
   }
 
   private void announce(ExecRun run, String action, Map<String, String> details) {

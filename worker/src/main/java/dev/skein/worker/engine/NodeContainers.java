@@ -2,6 +2,7 @@ package dev.skein.worker.engine;
 
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.local.Calls;
@@ -11,6 +12,7 @@ import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -28,12 +30,17 @@ import org.slf4j.LoggerFactory;
 /// All containers of this node: those of tasks, and one-off ones. Thread-safe.
 final class NodeContainers implements ContainerAccess.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(NodeContainers.class);
+  private static final Map<HealthState, String> HEALTH_EVENTS =
+      Map.of(
+          HealthState.HEALTH_STATE_HEALTHY, "health_status: healthy",
+          HealthState.HEALTH_STATE_UNHEALTHY, "health_status: unhealthy");
 
   private final ContainerRuntime runtime;
   private final ContainerNetworks networks;
   private final Function<String, @Nullable WorkerTask> tasks;
   private final ContainerEvents events;
   private final OneOffs oneOffs;
+  private final Instant begun;
   private final CountDownLatch adopted = new CountDownLatch(1);
 
   /// Completes when the end of a container's run is published; its later events wait for that.
@@ -52,6 +59,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     this.runtime = runtime;
     this.networks = networks;
     this.tasks = tasks;
+    begun = clock.instant();
     events = new ContainerEvents(clock);
     oneOffs = new OneOffs(directory, runtime, networks, events);
   }
@@ -69,7 +77,7 @@ final class NodeContainers implements ContainerAccess.Listener {
       if (ContainerAccess.isOneOff(container.id()) && !known.contains(container.id())) {
         Thread.startVirtualThread(() -> removeUnknown(container.id()));
       } else {
-        watch(container);
+        watch(container, begun);
         Thread.startVirtualThread(() -> runtime.access().renewSocket(container));
       }
     }
@@ -81,7 +89,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     LOG.warn("container {} has lost its file and is removed", id);
     try {
       runtime.remove(id);
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       LOG.warn("cannot remove container {}: {}", id, e.getMessage());
     }
   }
@@ -160,23 +168,40 @@ final class NodeContainers implements ContainerAccess.Listener {
               }
               events.publish(info, "start");
             });
-    watch(container);
+    watch(container, Instant.MIN);
   }
 
-  private void watch(RunningTask container) {
+  /// Does not block.
+  void healthChanged(String taskId, HealthState health) {
+    var action = HEALTH_EVENTS.get(health);
+    var container = runtime.access().find(taskId).orElse(null);
+    if (action != null && container != null) {
+      events.publish(
+          ContainerInfos.ofTask(container, ContainerInfos.assignment(container)).build(), action);
+    }
+  }
+
+  /// @param since an end before this is no news
+  private void watch(RunningTask container, Instant since) {
     byId(container.id())
         .ifPresent(
             info -> {
               var _ =
-                  ends.put(info.getId(), container.exit().thenAccept(exit -> ended(info, exit)));
+                  ends.put(
+                      info.getId(), container.exit().thenAccept(exit -> ended(info, exit, since)));
             });
   }
 
-  private void ended(ContainerInfo container, Exit exit) {
-    if (exit.oomKilled()) {
-      events.publish(container, "oom");
+  private void ended(ContainerInfo container, Exit exit, Instant since) {
+    var details = Map.of("exitCode", Integer.toString(exit.code()));
+    if (exit.at().isBefore(since)) {
+      events.repeat(container, "die", details);
+    } else {
+      if (exit.oomKilled()) {
+        events.publish(container, "oom");
+      }
+      events.publish(container, "die", details);
     }
-    events.publish(container, "die", Map.of("exitCode", Integer.toString(exit.code())));
     if (ContainerAccess.isOneOff(container.getId())) {
       Thread.startVirtualThread(() -> oneOffs.ended(container.getId()));
     }

@@ -36,7 +36,7 @@ public final class NodeEngine {
     this.networks = networks;
     containers = new NodeContainers(directory, runtime, networks, id -> tasks.apply(id), clock);
     runtime.access().use(containers, socket);
-    execs = new ExecService(containers, processes);
+    execs = new ExecService(containers, processes, clock);
     services = List.of(new ContainerService(containers, clock), execs);
   }
 
@@ -60,6 +60,7 @@ public final class NodeEngine {
     tasks = agent::task;
     agent.onExec(execs::accept);
     agent.onNode(networks::nodeChanged);
+    agent.onHealth(containers::healthChanged);
     containers.adopt();
   }
 }

@@ -210,7 +210,7 @@ final class OneOffs {
           });
     } catch (NoSuchFileException e) {
       // It is removed already.
-    } catch (IOException | RuntimeRejection | InterruptedException e) {
+    } catch (IOException | RuntimeRejection | InterruptedException | RuntimeException e) {
       LOG.warn("cannot tidy up after container {}: {}", id, e.getMessage());
     }
   }

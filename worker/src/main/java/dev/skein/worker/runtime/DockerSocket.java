@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime;
 
 import dev.skein.proto.v1.ContainerSpec;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,7 +19,7 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
 
   /// When to stand in for Docker.
   public enum Mode {
-    /// If the machine has nothing at the path.
+    /// Unless another program's socket is at the path.
     AUTO,
     ALWAYS,
     NEVER
@@ -33,11 +34,22 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
   /// listens.
   public List<ContainerOptions.Bind> binds(ContainerSpec spec) {
     return spec.getMountsList().stream()
-        .filter(mount -> mode != Mode.NEVER && isAt(mount.getSource()))
-        .filter(mount -> mode == Mode.ALWAYS || !Files.exists(Path.of(mount.getSource())))
+        .filter(mount -> isAt(mount.getSource()) && standsInFor(Path.of(mount.getSource())))
         .map(
             mount ->
                 new ContainerOptions.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
         .toList();
+  }
+
+  /// Also for a link to the daemon's own socket, so that a restarted daemon renews the mount.
+  boolean standsInFor(Path path) {
+    if (mode != Mode.AUTO) {
+      return mode == Mode.ALWAYS;
+    }
+    try {
+      return Files.isDirectory(path) || Files.isSameFile(path, socket.join());
+    } catch (IOException e) {
+      return !Files.exists(path);
+    }
   }
 }

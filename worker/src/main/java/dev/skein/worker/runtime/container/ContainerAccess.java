@@ -83,7 +83,7 @@ public final class ContainerAccess {
           Rebinding.replace(container.pid(), bind.source(), bind.target());
         }
       }
-    } catch (IOException | InterruptedException e) {
+    } catch (IOException | InterruptedException | RuntimeException e) {
       LOG.warn(
           "container {} has no Docker socket until it is replaced: {}",
           container.id(),

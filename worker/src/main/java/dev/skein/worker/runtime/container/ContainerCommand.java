@@ -38,10 +38,10 @@ final class ContainerCommand implements UserCommand {
   static ContainerCommand start(Engine engine, ExecRun run, Path directory)
       throws IOException, RuntimeRejection {
     var config = run.getConfig();
-    var spec = spec(engine, run);
     var fifos = Files.createTempDirectory(directory, "exec");
     var command = new ContainerCommand(engine, run, Stdio.fifos(fifos, config.getTty()));
     try {
+      var spec = spec(engine, run);
       engine
           .containerd()
           .run(
@@ -57,7 +57,7 @@ final class ContainerCommand implements UserCommand {
                   .build());
       engine.start(command.process);
       return command;
-    } catch (IOException e) {
+    } catch (IOException | RuntimeRejection | RuntimeException e) {
       try (command) {
         throw e;
       }

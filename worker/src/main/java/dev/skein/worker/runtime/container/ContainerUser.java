@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.os.UntrustedFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -89,11 +90,9 @@ record ContainerUser(int uid, int gid, Set<Integer> groups) {
           || !Files.isDirectory(layer.resolve("etc"), LinkOption.NOFOLLOW_LINKS)) {
         continue;
       }
-      if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
-          || Files.size(file) > FILE_BYTES_MAX) {
-        return List.of();
-      }
-      return Files.readAllLines(file, StandardCharsets.ISO_8859_1).stream()
+      var bytes = UntrustedFile.read(layer, "etc/" + name, FILE_BYTES_MAX);
+      return new String(bytes, StandardCharsets.ISO_8859_1)
+          .lines()
           .map(line -> List.of(line.split(":", -1)))
           .filter(fields -> fields.size() > 3)
           .toList();

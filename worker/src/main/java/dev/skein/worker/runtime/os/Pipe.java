@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 /// One end of a FIFO, or the master of a pseudo-terminal. The JDK can neither make these nor wait
 /// for them without holding a carrier of virtual threads. Thread-safe.
 public final class Pipe implements Closeable {
+  /// The longest wait of [#read].
+  public static final int POLL_MILLIS = 1000;
+
   /// `O_NOCTTY | O_NONBLOCK | O_CLOEXEC`.
   private static final int OPEN_FLAGS = 0x100 | 0x800 | 0x80000;
 
@@ -32,7 +35,6 @@ public final class Pipe implements Closeable {
   private static final long TIOCGPTN = 0x80045430L;
   private static final long TIOCSWINSZ = 0x5414;
   private static final int READ_BYTES = 32 << 10;
-  private static final int POLL_MILLIS = 1000;
   private static final ExecutorService POLLS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("pipe-poll").factory());
 

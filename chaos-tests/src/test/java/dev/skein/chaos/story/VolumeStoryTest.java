@@ -94,7 +94,10 @@ final class VolumeStoryTest {
     Await.until(
         "only the named volume is left, unused",
         SOON,
-        () -> assertThat(cli.ok(words("volume ls -q -f dangling=false"))).isBlank());
+        () -> {
+          assertThat(cli.ok(words("volume ls -q -f dangling=false"))).isBlank();
+          assertThat(cli.ok(words("volume ls -q"))).isEqualToIgnoringNewLines("shop_files");
+        });
   }
 
   @Test
@@ -173,6 +176,7 @@ final class VolumeStoryTest {
             image,
             "echo >>/data/runs; echo run $(wc -l </data/runs); exec sleep 100000"));
     Tasks.awaitRunning(manager, "db", 1);
+    awaitOutput("service logs --raw db", "run 1");
     cli.ok(words("node update --availability active m1"));
 
     worker.kill();
@@ -198,6 +202,25 @@ final class VolumeStoryTest {
 
   @Test
   @Order(6)
+  void optionsReachTheProgram() throws Exception {
+    var create =
+        """
+        service create -d --name tuned --init --security-opt no-new-privileges \
+        --security-opt seccomp=unconfined --security-opt apparmor=unconfined --oom-score-adj 1000 \
+        --device /dev/zero:/dev/nought:r --log-driver local --log-opt max-size=1m \
+        --host node:host-gateway --network host ? sh -c ?\
+        """;
+    var script =
+        "echo $(grep NoNew /proc/1/status; cat /proc/1/oom_score_adj; ls /dev/nought; grep ' node$'"
+            + " /etc/hosts; unshare echo free); exec sleep 100000";
+    cli.ok(words(create, CLUSTER.image(), script));
+    awaitOutput("service logs --raw tuned", "NoNewPrivs: 1 1000 /dev/nought 127.0.0.1 node free");
+    assertThat(cli.ok(words("service inspect -f ? tuned", "{{json .Spec.TaskTemplate.LogDriver}}")))
+        .contains("local", "max-size");
+  }
+
+  @Test
+  @Order(7)
   void volumesOutliveTheirNodesMembership() {
     worker.cli().ok(words("swarm leave"));
     assertThat(data().resolve("runs")).isNotEmptyFile();

@@ -7,6 +7,9 @@ import java.nio.file.Path;
 import java.nio.file.SecureDirectoryStream;
 import java.nio.file.attribute.BasicFileAttributeView;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 
 /// Paths in directories whose links a stranger has made, such as images and volumes.
 public final class ConfinedPaths {
@@ -18,20 +21,27 @@ public final class ConfinedPaths {
 
   /// Follows links as if `root` were `/`. The result lies in `root` and need not exist.
   public static Path resolve(Path root, String path) throws IOException {
+    return resolve(root, path, Optional::of);
+  }
+
+  /// @param locate where the file of a path is stored, if anywhere
+  private static Path resolve(Path root, String path, Function<Path, Optional<Path>> locate)
+      throws IOException {
     var rest = new ArrayList<Path>();
     Path.of(path).forEach(rest::add);
     var at = root;
     var links = 0;
     while (!rest.isEmpty()) {
       var next = at.resolve(rest.removeFirst()).normalize();
+      var stored = locate.apply(next).filter(Files::isSymbolicLink);
       if (!next.startsWith(root) || next.equals(root)) {
         at = root;
-      } else if (!Files.isSymbolicLink(next)) {
+      } else if (stored.isEmpty()) {
         at = next;
       } else if (++links > LINKS_MAX) {
         throw new IOException(path + ": too many levels of symbolic links");
       } else {
-        var link = Files.readSymbolicLink(next);
+        var link = Files.readSymbolicLink(stored.get());
         for (var i = 0; i < link.getNameCount(); i++) {
           rest.add(i, link.getName(i));
         }
@@ -39,6 +49,27 @@ public final class ConfinedPaths {
       }
     }
     return at;
+  }
+
+  /// Finds a file of an image without mounting it, following its links. It may find one that an
+  /// opaque directory hides; a deleted one is a device.
+  ///
+  /// @param layers the highest first
+  public static Optional<Path> inLayers(List<Path> layers, String path) throws IOException {
+    Function<Path, Optional<Path>> locate =
+        wanted -> layers.stream().flatMap(layer -> inLayer(layer, wanted).stream()).findFirst();
+    return locate.apply(resolve(Path.of("/"), path, locate));
+  }
+
+  private static Optional<Path> inLayer(Path layer, Path path) {
+    var at = layer;
+    for (var name : path) {
+      if (!Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS)) {
+        return Optional.empty();
+      }
+      at = at.resolve(name);
+    }
+    return Optional.of(at).filter(file -> Files.exists(file, LinkOption.NOFOLLOW_LINKS));
   }
 
   /// The device and inode of a result of [#resolve]. Follows no link, not even one that appears

@@ -5,6 +5,7 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import dev.skein.model.ImageName;
+import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.Registry.Answer;
 import java.io.IOException;
@@ -68,8 +69,7 @@ final class HostClient {
     for (var left = REDIRECTS_MAX; isRedirect(connection) && left > 0; left--) {
       at = redirected(at, connection);
       connection.disconnect();
-      // Whoever stores the registry's files must not see the login.
-      connection = send(open(method, at, isOwn(at) ? authorization : "", offset), "");
+      connection = authorized(method, at, offset);
     }
     var code = connection.getResponseCode();
     if (code != HttpURLConnection.HTTP_OK && code != HttpURLConnection.HTTP_PARTIAL) {
@@ -83,12 +83,14 @@ final class HostClient {
 
   /// The answer to the first login that the host accepts, or its last refusal.
   private HttpURLConnection authorized(String method, URI to, long offset) throws IOException {
-    var connection = send(open(method, to, authorization, offset), "");
+    // A host that the registry redirects to must not see the login, but may give tokens to all.
+    var own = isOwn(to);
+    var connection = send(open(method, to, own ? authorization : "", offset), "");
     var challenge = connection.getHeaderField("WWW-Authenticate");
     if (!isDenied(connection) || challenge == null) {
       return connection;
     }
-    for (var login : logins.get()) {
+    for (var login : own ? logins.get() : List.of(RegistryAuths.NONE)) {
       var shown =
           challenge.regionMatches(true, 0, "Bearer ", 0, 7)
               ? bearer(challenge, login)
@@ -97,7 +99,9 @@ final class HostClient {
         connection.disconnect();
         connection = send(open(method, to, shown, offset), "");
         if (!isDenied(connection)) {
-          authorization = shown;
+          if (own) {
+            authorization = shown;
+          }
           break;
         }
       }

@@ -5,6 +5,7 @@ import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -32,7 +33,9 @@ import org.tomlj.TomlTable;
 
 /// A registry's directory in `certs.d`, as containerd's `docs/hosts.md` describes it: with a
 /// `hosts.toml`, or with Docker's certificate files.
-record HostsDirectory(Path directory, ImageName image) {
+///
+/// @param bundle the file with the authorities that the node trusts; it need not exist
+record HostsDirectory(Path directory, Path bundle, ImageName image) {
   private static final Logger LOG = LoggerFactory.getLogger(HostsDirectory.class);
   private static final List<String> CAPABILITIES = List.of("pull", "resolve", "push", "referrers");
   private static final Set<String> KEYS =
@@ -50,21 +53,21 @@ record HostsDirectory(Path directory, ImageName image) {
   ///
   /// @param roots the `certs.d` directories
   /// @throws IOException naming the file that is wrong
-  static List<RegistryHost> hosts(List<Path> roots, ImageName image) throws IOException {
+  static List<RegistryHost> hosts(List<Path> roots, Path bundle, ImageName image)
+      throws IOException {
     for (var name :
         List.of(image.host().replaceFirst(":(\\d+)$", "_$1_"), image.host(), "_default")) {
       for (var root : roots) {
         if (Files.isDirectory(root.resolve(name))) {
-          return new HostsDirectory(root.resolve(name), image).read();
+          return new HostsDirectory(root.resolve(name), bundle, image).read();
         }
       }
     }
-    return List.of(own(image, null));
-  }
-
-  private static RegistryHost own(ImageName image, @Nullable SSLSocketFactory tls) {
-    var server = tls == null ? image.endpoint() : image.endpoint().replace("http://", "https://");
-    return new RegistryHost(api(server, false), false, CAPABILITIES, Map.of(), tls, true);
+    try {
+      return List.of(new HostsDirectory(Path.of(""), bundle, image).own(List.of(), List.of()));
+    } catch (GeneralSecurityException e) {
+      throw new IOException("the trusted authorities can't be loaded: " + e.getMessage(), e);
+    }
   }
 
   private List<RegistryHost> read() throws IOException {
@@ -89,9 +92,18 @@ record HostsDirectory(Path directory, ImageName image) {
               .filter(name -> name.endsWith(".cert"))
               .flatMap(name -> Stream.of(name, name.replaceFirst("cert$", "key")))
               .toList();
-      return own(
-          image, tls(names.stream().filter(name -> name.endsWith(".crt")).toList(), client, true));
+      return own(names.stream().filter(name -> name.endsWith(".crt")).toList(), client);
     }
+  }
+
+  /// The registry itself. With certificates, even one on this machine speaks HTTPS.
+  private RegistryHost own(List<String> authorities, List<String> client)
+      throws IOException, GeneralSecurityException {
+    var usual = authorities.isEmpty() && client.isEmpty();
+    var api =
+        api(usual ? image.endpoint() : image.endpoint().replace("http://", "https://"), false);
+    return new RegistryHost(
+        api, false, CAPABILITIES, Map.of(), tls(api, authorities, client, true), true);
   }
 
   private List<RegistryHost> configured(Path file) throws IOException, GeneralSecurityException {
@@ -130,12 +142,13 @@ record HostsDirectory(Path directory, ImageName image) {
         .toMap()
         .forEach((name, value) -> headers.put(name, String.join(", ", texts(value))));
     var verified = !table.getBoolean("skip_verify", () -> false);
+    var api = api(address, table.getBoolean("override_path", () -> false));
     return new RegistryHost(
-        api(address, table.getBoolean("override_path", () -> false)),
+        api,
         mirror,
         capabilities.isEmpty() ? CAPABILITIES : capabilities,
         headers,
-        tls(texts(table.get("ca")), texts(table.get("client")), verified),
+        tls(api, texts(table.get("ca")), texts(table.get("client")), verified),
         verified);
   }
 
@@ -161,9 +174,9 @@ record HostsDirectory(Path directory, ImageName image) {
 
   /// @param client the files of a certificate and of its key, one file with both, or none
   private @Nullable SSLSocketFactory tls(
-      List<String> authorities, List<String> client, boolean verified)
+      URI api, List<String> authorities, List<String> client, boolean verified)
       throws IOException, GeneralSecurityException {
-    if (authorities.isEmpty() && client.isEmpty() && verified) {
+    if (api.getScheme().equals("http") && authorities.isEmpty() && client.isEmpty() && verified) {
       return null;
     }
     if (client.size() > 2) {
@@ -183,7 +196,7 @@ record HostsDirectory(Path directory, ImageName image) {
     return ((JdkSslContext) tls.build()).context().getSocketFactory();
   }
 
-  /// The JDK's authorities, and those in the files.
+  /// The JDK's authorities, the node's, and those in the files.
   private List<X509Certificate> trusted(List<String> files)
       throws IOException, GeneralSecurityException {
     var system = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
@@ -191,16 +204,26 @@ record HostsDirectory(Path directory, ImageName image) {
     var trusted =
         new ArrayList<>(
             List.of(((X509TrustManager) system.getTrustManagers()[0]).getAcceptedIssuers()));
+    try {
+      trusted.addAll(Files.exists(bundle) ? certificates(bundle) : List.of());
+    } catch (IOException | GeneralSecurityException e) {
+      LOG.warn("the authorities in {} are not used: {}", bundle, e.getMessage());
+    }
     for (var file : files) {
       if (!Files.isReadable(directory.resolve(file))) {
         throw new IOException("there is no file " + file);
       }
-      try (var pem = Files.newInputStream(directory.resolve(file))) {
-        CertificateFactory.getInstance("X.509")
-            .generateCertificates(pem)
-            .forEach(each -> trusted.add((X509Certificate) each));
-      }
+      trusted.addAll(certificates(directory.resolve(file)));
     }
     return trusted;
+  }
+
+  private static List<X509Certificate> certificates(Path file)
+      throws IOException, GeneralSecurityException {
+    return CertificateFactory.getInstance("X.509")
+        .generateCertificates(new ByteArrayInputStream(Files.readAllBytes(file)))
+        .stream()
+        .map(X509Certificate.class::cast)
+        .toList();
   }
 }

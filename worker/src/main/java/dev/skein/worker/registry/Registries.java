@@ -79,7 +79,9 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
   private List<RegistryHost> hosts(ImageName image) throws IOException {
     var roots = environment.getOrDefault(DIRECTORIES_VARIABLE, DIRECTORIES).split(":", -1);
     return HostsDirectory.hosts(
-        Stream.of(roots).filter(root -> !root.isEmpty()).map(Path::of).toList(), image);
+        Stream.of(roots).filter(root -> !root.isEmpty()).map(Path::of).toList(),
+        Path.of(environment.getOrDefault("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt")),
+        image);
   }
 
   private RegistryAuth own(String host) {

@@ -4,7 +4,6 @@ import dev.skein.proto.v1.Volume;
 import dev.skein.worker.disk.ConfinedPaths;
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -18,6 +17,10 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
 
   /// Fills the volume if it is empty. The task must be one of its users.
   public void fill(Volume volume, String target) throws IOException {
+    if (ConfinedPaths.inLayers(layers, target).isEmpty()) {
+      // Saves mounting the image.
+      return;
+    }
     store.exclusively(
         volume.getName(),
         () -> {
@@ -91,20 +94,9 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
         return false;
       }
       // Unlike the JDK, cp keeps hard links, holes and all extended attributes.
-      var copy =
-          new ProcessBuilder("cp", "-aT", from.toString(), to.toString())
-              .redirectErrorStream(true)
-              .start();
-      try (var output = copy.inputReader(StandardCharsets.UTF_8)) {
-        var complaint = output.lines().reduce((first, _) -> first).orElse("");
-        if (copy.onExit().join().exitValue() != 0) {
-          throw new IOException(
-              "cannot copy the image's "
-                  + target
-                  + " into its volume (volume-nocopy skips that): "
-                  + complaint);
-        }
-      }
+      Tools.run(
+          "cannot copy the image's " + target + " into its volume (volume-nocopy skips that)",
+          List.of("cp", "-aT", from.toString(), to.toString()));
       return true;
     }
   }

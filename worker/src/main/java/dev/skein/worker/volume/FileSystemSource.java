@@ -54,6 +54,16 @@ public record FileSystemSource(String type, String device, List<String> options)
     return type.equals("bind");
   }
 
+  /// The command that mounts it, or gives up after a minute.
+  List<String> mountCommand(Path point) {
+    // The newer system calls take only 256 bytes for an option.
+    var command = new ArrayList<>(List.of("env", "LIBMOUNT_FORCE_MOUNT2=always"));
+    command.addAll(List.of("timeout", "-s", "KILL", "60", "mount", "-n", "-i", "-t", type));
+    command.addAll(List.of("-o", options.isEmpty() ? "defaults" : String.join(",", options)));
+    command.addAll(List.of("--source", device, "--target", point.toString()));
+    return command;
+  }
+
   /// Leaves out the options, which may hold a password.
   @Override
   public String toString() {

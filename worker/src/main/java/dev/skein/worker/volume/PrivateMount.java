@@ -12,8 +12,7 @@ import java.util.stream.Collectors;
 final class PrivateMount implements AutoCloseable {
 
   /// The zero byte tells success from mount's messages.
-  private static final String SCRIPT =
-      "timeout -s KILL 60 mount -n -i \"$@\" && printf '\\0' && read -r _";
+  private static final String SCRIPT = "\"$@\" && printf '\\0' && read -r _";
 
   private final Process holder;
   private final Path root;
@@ -21,24 +20,8 @@ final class PrivateMount implements AutoCloseable {
   /// @param point an empty directory, which stays empty for all others
   /// @param base where relative paths in the options begin
   PrivateMount(FileSystemSource source, Path point, Path base) throws IOException {
-    var builder =
-        new ProcessBuilder(
-            "unshare",
-            "--mount",
-            "sh",
-            "-c",
-            SCRIPT,
-            "sh",
-            "-t",
-            source.type(),
-            "-o",
-            source.options().isEmpty() ? "defaults" : String.join(",", source.options()),
-            "--source",
-            source.device(),
-            "--target",
-            point.toString());
-    // The newer system calls take only 256 bytes for an option.
-    builder.environment().put("LIBMOUNT_FORCE_MOUNT2", "always");
+    var builder = new ProcessBuilder("unshare", "--mount", "sh", "-c", SCRIPT, "sh");
+    builder.command().addAll(source.mountCommand(point));
     holder = builder.directory(base.toFile()).redirectErrorStream(true).start();
     root = Path.of("/proc/" + holder.pid() + "/root" + point.toRealPath());
     var said = new StringBuilder();

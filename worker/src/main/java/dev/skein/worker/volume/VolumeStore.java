@@ -94,7 +94,7 @@ public final class VolumeStore {
     return exclusively(
         name,
         () -> {
-          var volume = make(wanted);
+          var volume = withOptions(make(wanted), wanted.getOptionsMap());
           var users = Files.createDirectories(root.resolve(name).resolve("users"));
           // Only the task that made an anonymous volume takes it along.
           Files.writeString(users.resolve(taskId), request.getName().isEmpty() ? "owner" : "");
@@ -103,14 +103,29 @@ public final class VolumeStore {
   }
 
   private Volume make(Volume wanted) throws IOException {
-    if (!exists(wanted.getName())) {
-      var directory = root.resolve(wanted.getName());
-      // Volumes may hold set-uid programs, and their options passwords.
-      makeDirectory(root, "rwx------");
-      makeDirectory(directory.resolve("_data"), "rwxr-xr-x");
-      CheckedFile.write(directory.resolve("volume"), wanted.toByteArray(), true);
+    // Volumes may hold set-uid programs, and their options passwords.
+    makeDirectory(root, "rwx------");
+    // Also for a volume whose removal broke off.
+    makeDirectory(root.resolve(wanted.getName()).resolve("_data"), "rwxr-xr-x");
+    return exists(wanted.getName()) ? get(wanted.getName()) : write(wanted);
+  }
+
+  private Volume write(Volume volume) throws IOException {
+    CheckedFile.write(root.resolve(volume.getName()).resolve("volume"), volume.toByteArray(), true);
+    return get(volume.getName());
+  }
+
+  /// A task must write where its options say: the managers tie it to its node by them.
+  private Volume withOptions(Volume volume, Map<String, String> options) throws IOException {
+    if (options.isEmpty() || options.equals(volume.getOptionsMap())) {
+      return volume;
     }
-    return get(wanted.getName());
+    if (volume.getOptionsCount() == 0) {
+      throw new IOException(
+          "volume %s exists on this node without driver options: use another name, or remove it"
+              .formatted(volume.getName()));
+    }
+    return write(volume.toBuilder().clearOptions().putAllOptions(options).build());
   }
 
   /// @param seed determines the name of an anonymous volume
@@ -212,7 +227,10 @@ public final class VolumeStore {
   }
 
   private static void delete(Path directory) throws IOException {
-    FileTree.delete(directory.resolve("_data"));
+    // Unlike the JDK, rm copes with any depth, and stops at a mount that has propagated here.
+    Tools.run(
+        "cannot remove volume " + directory.getFileName(),
+        List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
     FileTree.delete(directory);
   }
 

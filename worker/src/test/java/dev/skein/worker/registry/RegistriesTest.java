@@ -55,7 +55,12 @@ class RegistriesTest {
 
   private String digest(String host, RegistryAuth... logins) throws IOException {
     return new Registries(
-            certs.resolve("none.json"), Map.of(Registries.DIRECTORIES_VARIABLE, certs.toString()))
+            certs.resolve("none.json"),
+            Map.of(
+                Registries.DIRECTORIES_VARIABLE,
+                certs.toString(),
+                "SSL_CERT_FILE",
+                certs.resolve("node.crt").toString()))
         .open(ImageName.parse(host + "/app:1"), () -> List.of(logins))
         .currentDigest();
   }
@@ -81,6 +86,15 @@ class RegistriesTest {
         "[host.'http://%s'.header]\nauthorization = 'Basic %s'"
             .formatted(locked.host(), PrivateRegistry.login()));
     assertThat(digest(DEAD)).startsWith("sha256:");
+  }
+
+  @Test
+  void aRegistryWithoutFilesIsVerifiedByTheNodesAuthorities() throws IOException {
+    var bundle = Path.of("/etc/ssl/certs/ca-certificates.crt");
+    var hub = HostsDirectory.hosts(List.of(certs), bundle, ImageName.parse("nginx")).getFirst();
+    assertThat(hub.api()).hasToString("https://registry-1.docker.io/v2");
+    assertThat(hub.tls()).isNotNull();
+    assertThat(hub.verified()).isTrue();
   }
 
   @ParameterizedTest
@@ -118,6 +132,10 @@ class RegistriesTest {
     Files.copy(certs.resolve("own.crt"), certs.resolve(host + "/ca.crt"));
     Files.copy(certs.resolve("own.crt"), certs.resolve(host + "/client.cert"));
     Files.copy(certs.resolve("own.key"), certs.resolve(host + "/client.key"));
+    assertThat(digest(host)).startsWith("sha256:");
+
+    // The node's own authorities count too.
+    Files.move(certs.resolve(host + "/ca.crt"), certs.resolve("node.crt"));
     assertThat(digest(host)).startsWith("sha256:");
   }
 

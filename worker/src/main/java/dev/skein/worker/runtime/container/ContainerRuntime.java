@@ -29,6 +29,7 @@ import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessId;
 import dev.skein.worker.runtime.os.ProcessStat;
 import dev.skein.worker.volume.CopyUp;
+import dev.skein.worker.volume.StagedMounts;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -254,7 +255,8 @@ public final class ContainerRuntime implements TaskRuntime {
     var directory = directory(spec.id());
     var whole = OciSpec.merge(spec, ready.image);
     var log = services.follow(directory, spec);
-    try {
+    try (var staged = new StagedMounts(daemonId)) {
+      ready.mounts.stage(staged);
       var options = access.withSocket(OciSpec.options(whole));
       var made = OciSpec.of(whole, ready.user, "/skein/" + group(daemonId) + "/" + spec.id());
       ready.mounts.apply(
@@ -302,6 +304,7 @@ public final class ContainerRuntime implements TaskRuntime {
     if (!Files.exists(tasksDirectory)) {
       return found;
     }
+    new StagedMounts(daemonId).sweep();
     try (var entries = Files.newDirectoryStream(tasksDirectory)) {
       for (var path : entries) {
         var directory = new TaskDirectory(path);
@@ -387,6 +390,7 @@ public final class ContainerRuntime implements TaskRuntime {
     // It writes into the directories that go.
     logs.close();
     if (Files.exists(tasksDirectory)) {
+      new StagedMounts(daemonId).sweep();
       leftovers.purge();
       Files.deleteIfExists(socketNote);
     }

@@ -178,8 +178,7 @@ final class ContainerTask {
       if (services.closed().get()) {
         return false;
       }
-      // By then all that it wrote is in the log.
-      services.engine().retire(id());
+      retire(how);
       services.logs().end(log);
       exit.complete(how);
       return true;
@@ -191,6 +190,32 @@ final class ContainerTask {
     }
   }
 
+  /// Afterwards nothing of the container runs, and all that it wrote is in the log.
+  private void retire(Exit how) throws IOException {
+    if (how.lost()) {
+      services.engine().retire(id());
+      return;
+    }
+    services.engine().removeEnded(main());
+    try {
+      services.engine().retire(id());
+    } catch (IOException e) {
+      // containerd removes nothing while its disk is full, and the replacement must not wait.
+      LOG.warn("the files of task {} stay until it is removed: {}", id(), e.getMessage());
+    }
+  }
+
+  private Exit note(int code, boolean outOfMemory) {
+    try {
+      directory.noteExit(code, outOfMemory);
+      return noted();
+    } catch (IOException e) {
+      // It may have filled the disk, and its end frees the space.
+      LOG.warn("the exit code of task {} is not on the disk: {}", id(), e.getMessage());
+      return Exit.of(code, outOfMemory, services.clock().instant());
+    }
+  }
+
   private Exit end() throws IOException {
     if (!directory.hasEnded()) {
       try {
@@ -198,7 +223,7 @@ final class ContainerTask {
           services.engine().start(main());
         }
         var status = services.engine().await(main(), null).getExitStatus();
-        directory.noteExit(status, services.containment().oomKilled(id()));
+        return note(status, services.containment().oomKilled(id()));
       } catch (ContainerdException e) {
         if (!e.isNotFound()) {
           throw e;

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
+import dev.skein.worker.disk.ConfinedPaths;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.os.UntrustedFile;
 import java.io.IOException;
@@ -81,23 +82,21 @@ record ContainerUser(int uid, int gid, Set<Integer> groups) {
     return Integer.parseInt(text);
   }
 
-  /// The lines of a file of `/etc`, from the highest layer that has it. Links are not followed:
-  /// they would lead into the node's own files.
+  /// The fields of each line of a file of `/etc`.
   private static List<List<String>> read(List<Mount> files, String name) throws IOException {
-    for (var layer : layers(files)) {
-      var file = layer.resolve("etc").resolve(name);
-      if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)
-          || !Files.isDirectory(layer.resolve("etc"), LinkOption.NOFOLLOW_LINKS)) {
-        continue;
-      }
-      var bytes = UntrustedFile.read(layer, "etc/" + name, FILE_BYTES_MAX);
-      return new String(bytes, StandardCharsets.ISO_8859_1)
-          .lines()
-          .map(line -> List.of(line.split(":", -1)))
-          .filter(fields -> fields.size() > 3)
-          .toList();
+    var layers = layers(files);
+    var file = ConfinedPaths.inLayers(layers, "/etc/" + name).orElse(null);
+    if (file == null || !Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+      return List.of();
     }
-    return List.of();
+    // A running container may change the file meanwhile.
+    var layer = layers.stream().filter(file::startsWith).findFirst().orElseThrow();
+    var bytes = UntrustedFile.read(layer, layer.relativize(file).toString(), FILE_BYTES_MAX);
+    return new String(bytes, StandardCharsets.ISO_8859_1)
+        .lines()
+        .map(line -> List.of(line.split(":", -1)))
+        .filter(fields -> fields.size() > 3)
+        .toList();
   }
 
   /// Where the layers of a root are, the highest first.

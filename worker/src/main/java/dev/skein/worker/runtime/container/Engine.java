@@ -282,6 +282,11 @@ final class Engine implements AutoCloseable {
         throw e;
       }
     }
+    removeEnded(process);
+  }
+
+  /// Removes a container's ended first process, without the run of runc that a signal costs.
+  void removeEnded(ProcessRequest process) throws IOException {
     unlessGone("tasks.v1.Tasks/Delete", process);
   }
 

@@ -114,7 +114,8 @@ final class Leftovers {
   }
 
   private boolean isNoTask(String id) {
-    return !Files.exists(tasksDirectory.resolve(id));
+    // A directory that can't be read may be there.
+    return Files.notExists(tasksDirectory.resolve(id));
   }
 
   private Set<String> traces() throws IOException {

@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
 import dev.skein.containerd.Descriptor;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Platform;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /// Reads the documents that an image consists of. Each method throws [IOException] when something
@@ -54,6 +56,7 @@ final class Manifests {
         () -> {
           var offered = new TreeSet<String>();
           var unnamed = new ArrayList<JsonElement>();
+          var byVariant = new TreeMap<String, JsonElement>();
           for (var each : index.getAsJsonArray("manifests")) {
             var platform = each.getAsJsonObject().getAsJsonObject("platform");
             if (platform == null) {
@@ -63,9 +66,17 @@ final class Manifests {
             var os = platform.get("os").getAsString();
             var architecture = platform.get("architecture").getAsString();
             if (os.equals("linux") && architecture.equals(ARCHITECTURE)) {
-              return descriptor(each);
+              byVariant.putIfAbsent(
+                  platform.get("variant") instanceof JsonPrimitive variant
+                      ? variant.getAsString()
+                      : "",
+                  each);
             }
             offered.add(os + "/" + architecture);
+          }
+          if (!byVariant.isEmpty()) {
+            // The lowest runs on every processor; amd64/v3, for example, needs AVX2.
+            return descriptor(byVariant.firstEntry().getValue());
           }
           if (!unnamed.isEmpty()) {
             // An index need not name platforms.

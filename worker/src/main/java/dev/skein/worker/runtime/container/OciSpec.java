@@ -54,6 +54,10 @@ final class OciSpec {
       command.addAll(image.list("Entrypoint"));
     }
     command.addAll(task.command().isEmpty() ? image.list("Cmd") : task.command());
+    // `ENTRYPOINT [""]` undoes an inherited one.
+    if (command.indexOf("") == 0) {
+      command.removeFirst();
+    }
     if (command.isEmpty()) {
       throw new RuntimeRejection(
           "the image " + image.name() + " names no command, and neither does the service");
@@ -62,7 +66,7 @@ final class OciSpec {
         task.id(),
         command,
         environment(task, image),
-        task.workdir() != null ? task.workdir() : orElse(image.text("WorkingDir"), "/"),
+        task.workdir() != null ? task.workdir() : image.text("WorkingDir").replaceFirst("^/?", "/"),
         task.user() != null ? task.user() : image.text("User"),
         stopSignal(task, options, image),
         task.stopGrace(),
@@ -85,10 +89,6 @@ final class OciSpec {
 
   static ContainerOptions options(TaskSpec task) {
     return Objects.requireNonNull(task.container(), "a container has an image");
-  }
-
-  private static String orElse(String text, String otherwise) {
-    return text.isEmpty() ? otherwise : text;
   }
 
   private static Map<String, String> environment(TaskSpec task, Image image) {

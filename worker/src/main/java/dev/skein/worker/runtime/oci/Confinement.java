@@ -73,7 +73,9 @@ public final class Confinement {
     process.add("rlimits", limits);
     linux.add("devices", new JsonArray());
     for (var device : container.getDevicesList()) {
-      allow(device, linux);
+      for (var each : expand(device)) {
+        allow(each, linux);
+      }
     }
   }
 
@@ -107,6 +109,28 @@ public final class Confinement {
 
   private static BigInteger unsigned(long number) {
     return new BigInteger(Long.toUnsignedString(number));
+  }
+
+  /// The devices in a directory such as `/dev/dri`, or else the mapping itself.
+  private static List<DeviceMapping> expand(DeviceMapping device) throws IOException {
+    var path = Path.of(device.getPathOnHost());
+    var inside =
+        device.getPathInContainer().isEmpty() ? path : Path.of(device.getPathInContainer());
+    if (!path.startsWith("/dev") || !Files.isDirectory(path)) {
+      return List.of(device);
+    }
+    try (var files = Files.find(path, Integer.MAX_VALUE, (_, file) -> file.isOther())) {
+      var found =
+          files
+              .map(
+                  file ->
+                      device.toBuilder()
+                          .setPathOnHost(file.toString())
+                          .setPathInContainer(inside.resolve(path.relativize(file)).toString())
+                          .build())
+              .toList();
+      return found.isEmpty() ? List.of(device) : found;
+    }
   }
 
   private static void allow(DeviceMapping device, JsonObject linux)

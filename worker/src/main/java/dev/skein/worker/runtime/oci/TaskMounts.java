@@ -11,6 +11,7 @@ import dev.skein.worker.runtime.ContainerOptions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.FileSystemSource;
+import dev.skein.worker.volume.StagedMounts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,6 +42,7 @@ public final class TaskMounts {
       var request =
           CreateVolumeRequest.newBuilder()
               .setName(mount.getSource())
+              .setDriver(options.getDriverConfig().getName())
               .putAllLabels(options.getLabelsMap())
               .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
       var volume = copyUp.store().acquire(request.build(), taskId, mount.getTarget());
@@ -48,6 +50,13 @@ public final class TaskMounts {
         copyUp.fill(volume, mount.getTarget());
       }
       volumes.put(mount, FileSystemSource.of(volume));
+    }
+  }
+
+  /// Mounts the volumes of servers and devices on the node. Call it before [#apply].
+  public void stage(StagedMounts staged) throws IOException {
+    for (var entry : volumes.entrySet()) {
+      entry.setValue(staged.stage(entry.getValue()));
     }
   }
 
@@ -152,8 +161,7 @@ public final class TaskMounts {
       return volume;
     }
     if (!volume.isBind()) {
-      throw new RuntimeRejection(
-          "a volume of type " + volume.type() + " takes no subpath: make it part of the device");
+      throw new RuntimeRejection("a volume of type " + volume.type() + " takes no subpath");
     }
     var part = ConfinedPaths.resolve(Path.of(volume.device()).normalize(), subpath);
     if (!Files.exists(part)) {

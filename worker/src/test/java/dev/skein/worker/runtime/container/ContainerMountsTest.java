@@ -3,8 +3,13 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
+import dev.skein.worker.volume.FileSystemSource;
+import dev.skein.worker.volume.StagedMounts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -144,6 +149,64 @@ class ContainerMountsTest {
   }
 
   @Test
+  void aServersVolumeUsesTheNodesNetworkAndStaysMountedOnlyInItsContainer() throws Exception {
+    // Like NFS, sysfs belongs to the network of whoever mounts it.
+    var task =
+        ContainerLab.script(
+            "apart",
+            lab.image,
+            volume("net", "/v", "subpath: 'class' " + driver("sysfs", "none", "ro"))
+                + " hosts: 'host-gateway node'",
+            "stat -c %d /v /sys; grep node /etc/hosts");
+    var namespace = Namespace.create(lab.directory.resolve("apart"));
+    try {
+      var network = new ContainerOptions.Network(namespace.file(), List.of(), List.of());
+      ContainerLab.exitOf(lab.run(task.withContainer(OciSpec.options(task).withNetwork(network))));
+      assertThat(lab.lines("apart"))
+          .hasSize(3)
+          .doesNotHaveDuplicates()
+          .endsWith(Uplinks.GATEWAY + " node");
+      assertThat(Path.of("/run")).isDirectoryNotContaining("glob:**" + lab.daemonId + "*");
+    } finally {
+      lab.runtime().remove("apart");
+      namespace.delete();
+    }
+  }
+
+  @Test
+  void aTaskNeverWritesElsewhereThanItsDriverAndOptionsSay() throws Exception {
+    for (var name : List.of("before", "after")) {
+      var path = Files.createDirectory(lab.directory.resolve(name));
+      lab.output(lab.image, volume("moved", "/v", driver("none", path, "bind")), "touch /v/x");
+      assertThat(path.resolve("x")).exists();
+    }
+    lab.output(lab.image, volume("plain", "/v", ""), "true");
+    assertThatThrownBy(
+            () -> lab.output(image, volume("plain", "/v", driver("nfs", ":/x", "")), "true"))
+        .hasMessageContaining("exists on this node without driver options");
+    assertThatThrownBy(
+            () -> lab.output(image, volume("ebs", "/v", "driver_config {name: 'rexray'}"), "true"))
+        .hasMessageContaining("'rexray' is not supported");
+  }
+
+  @Test
+  void aVolumeGoesEvenIfItsPathsAreTooLongForTheKernel() throws Exception {
+    var script = "cd /cache; p=$(seq -s/ 1000 1500); mkdir -p a/$p b/$p && mv a b/$p && echo deep";
+    assertThat(lab.output(image, "", script)).containsExactly("deep");
+    assertThat(anonymous()).isEmpty();
+  }
+
+  @Test
+  void anExitIsToldEvenIfTheDiskIsFull() throws Exception {
+    var task = ContainerLab.script("full", lab.image, "", "exit 3");
+    lab.prepare(task, _ -> {});
+    Files.createSymbolicLink(
+        lab.runtime().directory("full").path().resolve("exit.next"), Path.of("/dev/full"));
+    assertThat(ContainerLab.exitOf(lab.runtime().start(task)).code()).isEqualTo(3);
+    lab.runtime().remove("full");
+  }
+
+  @Test
   void bindsAndTmpfsAreMountedOuterOnesFirst() throws Exception {
     var source = lab.directory.resolve("source");
     Files.createDirectories(source.resolve("inner"));
@@ -170,6 +233,8 @@ class ContainerMountsTest {
         lab.run(ContainerLab.script("stray", image, volume("named", "/data", ""), "sleep 1000"));
     lab.prepare(ContainerLab.script("files-only", image, "", "true"), _ -> {});
     assertThat(lab.snapshots()).containsExactlyInAnyOrder("stray", "files-only");
+    var staged =
+        new StagedMounts(lab.daemonId).stage(new FileSystemSource("ramfs", "none", List.of()));
     lab.withoutRuntime(() -> FileTree.delete(lab.directory.resolve("tasks/tasks")));
 
     assertThat(lab.runtime().adopt()).isEmpty();
@@ -177,6 +242,7 @@ class ContainerMountsTest {
     ContainerLab.await(() -> anonymous().isEmpty() && lab.snapshots().isEmpty());
     assertThat(lab.containers()).isEmpty();
     assertThat(ProcessHandle.of(stray.pid())).isEmpty();
+    assertThat(Path.of(staged.device())).doesNotExist();
     assertThat(lab.runtime().volumes().names()).contains("named");
   }
 

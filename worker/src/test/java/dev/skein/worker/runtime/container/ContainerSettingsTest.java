@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.worker.sandbox.Layers;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -139,5 +142,32 @@ class ContainerSettingsTest {
 
     lab.awaitLine("talker", "200000");
     ContainerLab.await(() -> lab.lines("talker").size() < 30_000);
+  }
+
+  @Test
+  void anImageMayLinkItsUsersAndUndoItsEntrypoint() throws Exception {
+    var files = lab.directory.resolve("nix");
+    Files.writeString(
+        Files.createDirectories(files.resolve("store")).resolve("users"), "app:x:70:71::/store:\n");
+    Files.createSymbolicLink(
+        Files.createDirectory(files.resolve("etc")).resolve("passwd"), Path.of("/store/users"));
+    var image =
+        lab.registry.push(
+            "nix",
+            "1",
+            Map.of("User", "app", "Entrypoint", List.of(""), "WorkingDir", "tmp"),
+            List.of(lab.layer, Layers.pack(files)));
+    // nginx, too, opens its output by name.
+    assertThat(lab.output(image, "", "echo $(id -u) $(id -g) $HOME $PWD >/dev/stdout"))
+        .containsExactly("70 71 /store /tmp");
+  }
+
+  @Test
+  void aDirectoryStandsForItsDevices() throws Exception {
+    assertThat(
+            output(
+                "devices {path_on_host: '/dev/pts' path_in_container: '/dev/all'}",
+                "stat -c %t:%T /dev/all/ptmx"))
+        .containsExactly("5:2");
   }
 }

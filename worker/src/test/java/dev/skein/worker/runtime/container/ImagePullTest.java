@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpServer;
+import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -216,6 +219,32 @@ class ImagePullTest {
       // Only the rest was loaded again.
       ContainerLab.await(
           () -> lab.registry.log().contains("\" 206 " + (Files.size(layer) - (1 << 20))));
+    }
+  }
+
+  @Test
+  void aRegistryBehindARedirectIsAskedForATokenWithoutTheLogin() throws Exception {
+    var front = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    front.start();
+    try (var registry = new TokenRegistry(lab.registry)) {
+      front.createContext(
+          "/",
+          exchange -> {
+            exchange
+                .getResponseHeaders()
+                .add("Location", "http://" + registry.host() + exchange.getRequestURI());
+            exchange.sendResponseHeaders(307, -1);
+            exchange.close();
+          });
+      var name =
+          ImageName.parse(
+              lab.image.replace(lab.registry.host(), "127.0.0.1:" + front.getAddress().getPort()));
+      var login = RegistryAuth.newBuilder().setIdentityToken("private").build();
+      assertThat(lab.runtime().registries().open(name, () -> List.of(login)).currentDigest())
+          .startsWith("sha256:");
+      assertThat(registry.asked).doesNotContain("private");
+    } finally {
+      front.stop(0);
     }
   }
 

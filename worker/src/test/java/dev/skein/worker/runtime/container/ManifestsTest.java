@@ -23,6 +23,13 @@ class ManifestsTest {
   }
 
   @Test
+  void theVariantForAllProcessorsIsTaken() throws IOException {
+    var plain = named("amd64") + "," + named("arm64");
+    var tuned = plain.replace("named", "tuned").replace("'os'", "'variant': 'v9', 'os'");
+    assertThat(chosen(tuned + "," + plain)).isEqualTo("named");
+  }
+
+  @Test
   void aDocumentOfCountlessValuesIsRefusedBeforeItFillsTheMemory() throws IOException {
     // The object, the list and the look at the document's beginning count too.
     var most = ContentStore.VALUES_MAX - 3;

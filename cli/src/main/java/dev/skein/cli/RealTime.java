@@ -5,8 +5,9 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/// Marks the classes that assemble the program. Only they may read the real clocks, randomness and
-/// standard streams; everything else receives them, so that tests can move time and replay a run.
+/// Marks the classes that assemble the program, drive real daemons or measure. Only they may read
+/// the real clocks, randomness and standard streams; everything else receives them, so that tests
+/// can move time and replay a run.
 @Retention(RetentionPolicy.CLASS)
 @Target(ElementType.TYPE)
 public @interface RealTime {}

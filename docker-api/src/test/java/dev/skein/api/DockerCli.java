@@ -3,6 +3,7 @@ package dev.skein.api;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -53,24 +54,12 @@ final class DockerCli {
     var process = start(arguments);
     process.getOutputStream().close();
     try {
-      var err = new FutureTask<>(() -> new String(process.getErrorStream().readAllBytes(), UTF_8));
-      Thread.ofVirtual().start(err);
-      var watchdog =
-          Thread.ofVirtual()
-              .start(
-                  () -> {
-                    try {
-                      if (!process.waitFor(TIMEOUT_S, TimeUnit.SECONDS)) {
-                        process.destroyForcibly();
-                      }
-                    } catch (InterruptedException e) {
-                      Thread.currentThread().interrupt();
-                    }
-                  });
-      var out = new String(process.getInputStream().readAllBytes(), UTF_8);
-      var exitCode = process.waitFor();
-      watchdog.join();
-      return new Outcome(exitCode, out, err.get());
+      var out = read(process.getInputStream());
+      var err = read(process.getErrorStream());
+      if (!process.waitFor(TIMEOUT_S, TimeUnit.SECONDS)) {
+        throw new AssertionError("docker " + String.join(" ", arguments) + " does not end");
+      }
+      return new Outcome(process.exitValue(), out.get(), err.get());
     } catch (ExecutionException e) {
       throw new IOException(e);
     } finally {
@@ -94,5 +83,11 @@ final class DockerCli {
       throw new AssertionError("docker " + String.join(" ", arguments) + " succeeded: " + outcome);
     }
     return outcome.err().strip();
+  }
+
+  private static FutureTask<String> read(InputStream in) {
+    var text = new FutureTask<>(() -> new String(in.readAllBytes(), UTF_8));
+    Thread.startVirtualThread(text);
+    return text;
   }
 }

@@ -10,7 +10,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -18,18 +18,13 @@ import org.junit.jupiter.api.Timeout;
 /// Docker's unmodified CLI drives the API.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 class DockerCliTest {
-  private ApiFixture api;
+  @AutoClose private ApiFixture api;
   private DockerCli docker;
 
   @BeforeEach
   void start() throws Exception {
     api = ApiFixture.manager();
     docker = new DockerCli(api.socket);
-  }
-
-  @AfterEach
-  void stop() throws Exception {
-    api.close();
   }
 
   @Test
@@ -96,24 +91,11 @@ class DockerCliTest {
   void aProcessServiceIsCreatedWatchedScaledUpdatedAndRemoved() throws Exception {
     var created =
         docker.ok(
-            "service",
-            "create",
-            "--name",
-            "web",
-            "--replicas",
-            "2",
-            "--publish",
-            "8080:80",
-            "--update-monitor",
-            "100ms",
-            "--restart-max-attempts",
-            "3",
-            "--env",
-            "A=b",
-            "--quiet",
-            "skein/process",
-            "sleep",
-            "100");
+            """
+            service create --name web --replicas 2 --publish 8080:80 --update-monitor 100ms
+            --restart-max-attempts 3 --env A=b --quiet skein/process sleep 100
+            """
+                .split("\\s"));
     var spec = api.control.spec(created);
     var task = spec.getTaskTemplate();
     assertThat(task.getRuntime()).isEqualTo("process");
@@ -153,15 +135,11 @@ class DockerCliTest {
   void whatIsNotSupportedYetIsRefusedByName() throws Exception {
     assertThat(
             docker.fails(
-                "service",
-                "create",
-                "-d",
-                "--credential-spec",
-                "file://account.json",
-                "--name",
-                "a",
-                "skein/process",
-                "true"))
+                """
+                service create -d --credential-spec file://account.json --name a skein/process
+                true
+                """
+                    .split("\\s")))
         .contains("only Windows containers have credential specs");
     assertThat(
             docker.fails("service", "create", "-d", "--network", "front", "skein/process", "true"))

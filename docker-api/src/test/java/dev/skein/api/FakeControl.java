@@ -1,5 +1,7 @@
 package dev.skein.api;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Timestamp;
 import dev.skein.proto.v1.Cluster;
@@ -122,10 +124,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     } else {
       var kind =
           request.getKind().name().substring("OBJECT_KIND_".length()).toLowerCase(Locale.ROOT);
-      answer.onError(
-          Status.NOT_FOUND
-              .withDescription(kind + " " + request.getRef() + " not found")
-              .asException());
+      fail(answer, Status.NOT_FOUND, kind + " " + request.getRef() + " not found");
     }
   }
 
@@ -136,8 +135,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     }
     for (var filter : request.getFiltersList()) {
       if (filter.getName().equals("foo")) {
-        answer.onError(
-            Status.INVALID_ARGUMENT.withDescription("invalid filter 'foo'").asException());
+        fail(answer, Status.INVALID_ARGUMENT, "invalid filter 'foo'");
         return;
       }
     }
@@ -197,10 +195,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     }
     var name = request.getSpec().getName();
     if (service(name) != null || serviceNameCollisions-- > 0) {
-      answer.onError(
-          Status.ALREADY_EXISTS
-              .withDescription("service " + name + " already exists")
-              .asException());
+      fail(answer, Status.ALREADY_EXISTS, "service " + name + " already exists");
       return;
     }
     var id = "svc" + ++index + "xxxxxxxxxxxxxxxxxxxx";
@@ -226,9 +221,9 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> answer) {
     var service = service(request.getRef());
     if (service == null) {
-      answer.onError(Status.NOT_FOUND.withDescription("service not found").asException());
+      fail(answer, Status.NOT_FOUND, "service not found");
     } else if (!service.getVersion().equals(request.getVersion())) {
-      answer.onError(Status.ABORTED.withDescription("update out of sequence").asException());
+      fail(answer, Status.ABORTED, "update out of sequence");
     } else {
       var spec = request.getRollback() ? service.getPreviousSpec() : request.getSpec();
       var updated =
@@ -247,10 +242,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       RemoveServiceRequest request, StreamObserver<RemoveServiceResponse> answer) {
     var service = service(request.getRef());
     if (service == null) {
-      answer.onError(
-          Status.NOT_FOUND
-              .withDescription("service " + request.getRef() + " not found")
-              .asException());
+      fail(answer, Status.NOT_FOUND, "service " + request.getRef() + " not found");
       return;
     }
     services.remove(service.getId());
@@ -262,7 +254,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> answer) {
     var node = node(request.getRef());
     if (node == null || !node.getVersion().equals(request.getVersion())) {
-      answer.onError(Status.ABORTED.withDescription("update out of sequence").asException());
+      fail(answer, Status.ABORTED, "update out of sequence");
       return;
     }
     var version = Version.newBuilder().setIndex(++index);
@@ -276,10 +268,10 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       RemoveNodeRequest request, StreamObserver<RemoveNodeResponse> answer) {
     var node = node(request.getRef());
     if (node != null && node.hasManagerStatus()) {
-      answer.onError(
-          Status.FAILED_PRECONDITION
-              .withDescription("node " + node.getId() + " is a manager: demote it first")
-              .asException());
+      fail(
+          answer,
+          Status.FAILED_PRECONDITION,
+          "node " + node.getId() + " is a manager: demote it first");
       return;
     }
     nodes.remove(node == null ? "" : node.getId());
@@ -304,10 +296,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     var observer = (ServerCallStreamObserver<LogsResponse>) answer;
     observer.setOnCancelHandler(() -> logsCancelled.complete(true));
     if (service(request.getRef()) == null) {
-      answer.onError(
-          Status.NOT_FOUND
-              .withDescription("service " + request.getRef() + " not found")
-              .asException());
+      fail(answer, Status.NOT_FOUND, "service " + request.getRef() + " not found");
     } else if (endlessLogs) {
       observer.setOnReadyHandler(
           () -> {
@@ -359,11 +348,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
 
   /// The spec of a service by its id, which must be there.
   synchronized ServiceSpec spec(String id) {
-    var service = services.get(id);
-    if (service == null) {
-      throw new AssertionError("no service " + id);
-    }
-    return service.getSpec();
+    return requireNonNull(services.get(id), "no service " + id).getSpec();
   }
 
   private boolean refused(StreamObserver<?> answer) {
@@ -433,5 +418,9 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
   private static <T> void answer(StreamObserver<T> answer, T message) {
     answer.onNext(message);
     answer.onCompleted();
+  }
+
+  private static void fail(StreamObserver<?> answer, Status status, String message) {
+    answer.onError(status.withDescription(message).asException());
   }
 }

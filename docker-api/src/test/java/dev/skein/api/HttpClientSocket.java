@@ -7,6 +7,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A client that writes bytes and reads HTTP/1.1, so that tests can send what no client would.
 final class HttpClientSocket implements AutoCloseable {
-  private final AutoCloseable connection;
+  private final Closeable connection;
   private final InputStream in;
   private final OutputStream out;
 
@@ -42,7 +43,7 @@ final class HttpClientSocket implements AutoCloseable {
     }
   }
 
-  private HttpClientSocket(AutoCloseable connection, InputStream in, OutputStream out) {
+  private HttpClientSocket(Closeable connection, InputStream in, OutputStream out) {
     this.connection = connection;
     this.in = in;
     this.out = out;
@@ -59,8 +60,7 @@ final class HttpClientSocket implements AutoCloseable {
   }
 
   void send(String text) throws IOException {
-    out.write(text.getBytes(UTF_8));
-    out.flush();
+    send(text.getBytes(UTF_8));
   }
 
   void send(byte[] bytes) throws IOException {
@@ -164,12 +164,6 @@ final class HttpClientSocket implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    try {
-      connection.close();
-    } catch (IOException e) {
-      throw e;
-    } catch (Exception e) {
-      throw new IOException(e);
-    }
+    connection.close();
   }
 }

@@ -11,7 +11,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -21,16 +21,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// What no well-behaved client sends, and what happens to it.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 class HttpServerTest {
-  private ApiFixture api;
+  @AutoClose private ApiFixture api;
 
   @BeforeEach
   void start() throws Exception {
     api = ApiFixture.manager();
-  }
-
-  @AfterEach
-  void stop() throws Exception {
-    api.close();
   }
 
   @Test

@@ -226,31 +226,13 @@ class RealControlTest {
     var since = Long.toString(Instant.now().getEpochSecond() - 1);
     var id =
         docker.ok(
-            "service",
-            "create",
-            "-d",
-            "-q",
-            "--name",
-            "web",
-            "--replicas",
-            "2",
-            "--publish",
-            "8080:80",
-            "--constraint",
-            "node.role==manager",
-            "--env",
-            "A=b",
-            "--restart-delay",
-            "1s",
-            "--stop-grace-period",
-            "2s",
-            "--stop-signal",
-            "INT",
-            "--label",
-            "tier=front",
-            "skein/process",
-            "sleep",
-            "100");
+            """
+            service create -d -q --name web --replicas 2 --publish 8080:80
+            --constraint node.role==manager --env A=b --restart-delay 1s
+            --stop-grace-period 2s --stop-signal INT --label tier=front skein/process sleep
+            100
+            """
+                .split("\\s"));
     assertThat(docker.ok("service", "ls")).contains("web", "replicated", "0/2", "skein/process");
     assertThat(docker.ok("service", "ls", "-q", "--filter", "label=tier=front"))
         .isEqualTo(id.substring(0, 12));
@@ -261,16 +243,7 @@ class RealControlTest {
     assertThat(docker.fails("service", "create", "-d", "--name", "web", "skein/process", "a"))
         .contains("web");
     assertThat(
-            docker.fails(
-                "service",
-                "create",
-                "-d",
-                "--name",
-                "other",
-                "-p",
-                "8080:80",
-                "skein/process",
-                "a"))
+            docker.fails("service create -d --name other -p 8080:80 skein/process a".split("\\s")))
         .contains("8080");
     assertThat(
             docker.fails("service", "create", "-d", "--constraint", "node.x", "skein/process", "a"))
@@ -362,20 +335,19 @@ class RealControlTest {
     store.commit(
         ChangeSets.of(
             Instant.now(),
-            List.of(
-                ChangeSets.create(
-                    Task.newBuilder()
-                        .setId("task1xxxxxxxxxxxxxxxxxxxx")
-                        .setServiceId(serviceId)
-                        .setSlot(slot)
-                        .setNodeId(FakeNode.ID)
-                        .setSpecVersion(1)
-                        .setDesiredState(TaskState.TASK_STATE_RUNNING)
-                        .setStatus(
-                            TaskStatus.newBuilder()
-                                .setState(TaskState.TASK_STATE_RUNNING)
-                                .setErr("sleeping"))
-                        .build()))));
+            ChangeSets.create(
+                Task.newBuilder()
+                    .setId("task1xxxxxxxxxxxxxxxxxxxx")
+                    .setServiceId(serviceId)
+                    .setSlot(slot)
+                    .setNodeId(FakeNode.ID)
+                    .setSpecVersion(1)
+                    .setDesiredState(TaskState.TASK_STATE_RUNNING)
+                    .setStatus(
+                        TaskStatus.newBuilder()
+                            .setState(TaskState.TASK_STATE_RUNNING)
+                            .setErr("sleeping"))
+                    .build())));
   }
 
   @Test

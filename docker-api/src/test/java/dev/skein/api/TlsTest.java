@@ -1,6 +1,7 @@
 package dev.skein.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,17 +33,15 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 class TlsTest {
   @TempDir Path directory;
-  private TestAuthority ours;
-  private TestAuthority theirs;
+  private final TestAuthority ours = new TestAuthority();
+  private final TestAuthority theirs = new TestAuthority();
   private ApiFixture api;
   private ApiConfig.Tls tls;
   private InetSocketAddress address;
 
   @BeforeEach
   void start() throws Exception {
-    ours = new TestAuthority("ours");
-    theirs = new TestAuthority("theirs");
-    ours.issue("server").write(directory, "server");
+    ours.issue("localhost").write(directory, "server");
     tls =
         new ApiConfig.Tls(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
@@ -50,11 +49,7 @@ class TlsTest {
             directory.resolve("server.pem"),
             directory.resolve("server.key"));
     api = ApiFixture.withTls(tls);
-    var bound = api.api.tlsAddress();
-    if (bound == null) {
-      throw new AssertionError("not listening over TLS");
-    }
-    address = bound;
+    address = requireNonNull(api.api.tlsAddress(), "not listening over TLS");
   }
 
   @AfterEach
@@ -103,32 +98,18 @@ class TlsTest {
 
   @Test
   void aClientOfTheRightAuthorityIsAnswered() throws Exception {
-    try (var client = connect(ours.issue("client"), "TLSv1.3")) {
-      assertThat(client.get("/nodes").json().getAsJsonArray()).hasSize(1);
-    }
+    assertThat(nodes(ours.issue("client")).json().getAsJsonArray()).hasSize(1);
   }
 
   @Test
   void aClientWithoutACertificateIsRefused() {
     // In TLS 1.3 the client learns it with its first read.
-    assertThatThrownBy(
-            () -> {
-              try (var client = connect(null, "TLSv1.3")) {
-                client.get("/nodes");
-              }
-            })
-        .isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> nodes(null)).isInstanceOf(IOException.class);
   }
 
   @Test
   void aClientOfAnotherAuthorityIsRefused() {
-    assertThatThrownBy(
-            () -> {
-              try (var client = connect(theirs.issue("client"), "TLSv1.3")) {
-                client.get("/nodes");
-              }
-            })
-        .isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> nodes(theirs.issue("client"))).isInstanceOf(IOException.class);
   }
 
   @Test
@@ -153,7 +134,7 @@ class TlsTest {
     var tls =
         new String[] {
           "--host",
-          "tcp://127.0.0.1:" + address.getPort(),
+          "tcp://localhost:" + address.getPort(),
           "--tlsverify",
           "--tlscacert",
           directory.resolve("ca.pem").toString(),
@@ -180,5 +161,12 @@ class TlsTest {
                         empty)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("empty.pem");
+  }
+
+  private HttpClientSocket.Answer nodes(TestAuthority.@Nullable Identity identity)
+      throws Exception {
+    try (var client = connect(identity, "TLSv1.3")) {
+      return client.get("/nodes");
+    }
   }
 }

@@ -141,8 +141,6 @@ final class SwarmJoiner {
 
   /// A step timed out but may still succeed.
   private static final class LateException extends IOException {
-    private static final long serialVersionUID = 1;
-
     LateException(IOException last) {
       super(last.getMessage(), last);
     }

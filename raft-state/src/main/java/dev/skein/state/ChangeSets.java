@@ -15,6 +15,7 @@ import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusChange;
 import dev.skein.proto.v1.Version;
 import java.time.Instant;
+import java.util.List;
 
 /// Builds changes and change sets, and enforces [Limits].
 public final class ChangeSets {
@@ -28,6 +29,11 @@ public final class ChangeSets {
         .setProposedAt(Times.timestamp(now))
         .addAllChanges(changes)
         .build();
+  }
+
+  /// The same for changes given one by one.
+  public static ChangeSet of(Instant now, Change... changes) {
+    return of(now, List.of(changes));
   }
 
   public static Change create(Node node) {

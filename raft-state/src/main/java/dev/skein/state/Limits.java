@@ -12,9 +12,6 @@ public final class Limits {
   /// Serialized size of one object, in bytes; a config may fill a change set.
   public static final int BYTES_PER_OBJECT = 512 << 10;
 
-  /// Characters of a service's name: it is a DNS label.
-  public static final int NAME_LENGTH = 63;
-
   /// Nodes of a cluster.
   public static final int NODES = 10_000;
 

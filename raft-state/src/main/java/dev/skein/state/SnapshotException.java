@@ -4,8 +4,6 @@ import java.io.IOException;
 
 /// A snapshot that cannot be loaded; the manager then refuses to serve.
 public final class SnapshotException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   public SnapshotException(String message) {
     super(message);
   }

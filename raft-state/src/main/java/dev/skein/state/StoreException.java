@@ -5,16 +5,12 @@ import org.jspecify.annotations.Nullable;
 /// A failed store operation. Only a proposal that failed with [UnavailableException] may have been
 /// committed.
 public abstract sealed class StoreException extends RuntimeException {
-  private static final long serialVersionUID = 1L;
-
   private StoreException(String message, @Nullable Throwable cause) {
     super(message, cause);
   }
 
   /// The change set did not fit the state: an object had another version, or a name was taken.
   public static final class ConflictException extends StoreException {
-    private static final long serialVersionUID = 1L;
-
     public ConflictException(String message) {
       super(message, null);
     }
@@ -22,8 +18,6 @@ public abstract sealed class StoreException extends RuntimeException {
 
   /// This manager does not lead.
   public static final class NotLeaderException extends StoreException {
-    private static final long serialVersionUID = 1L;
-
     private final @Nullable String leader;
 
     /// @param leader the leader's Raft id, null if unknown
@@ -43,8 +37,6 @@ public abstract sealed class StoreException extends RuntimeException {
 
   /// No quorum answered in time, or the store is closing.
   public static final class UnavailableException extends StoreException {
-    private static final long serialVersionUID = 1L;
-
     private final boolean begun;
 
     /// For an operation that may have taken effect.
@@ -66,8 +58,6 @@ public abstract sealed class StoreException extends RuntimeException {
 
   /// The change set exceeds a limit of [Limits].
   public static final class TooLargeException extends StoreException {
-    private static final long serialVersionUID = 1L;
-
     public TooLargeException(String message) {
       super(message, null);
     }

@@ -2,7 +2,6 @@ package dev.skein.worker;
 
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
-import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
@@ -287,16 +286,6 @@ public final class WorkerNode implements AutoCloseable {
 
   private @Nullable Agent present() {
     return agent.isDone() && !agent.isCompletedExceptionally() ? agent.join() : null;
-  }
-
-  /// The ports that the mesh serves here.
-  public MeshStatus meshStatus() {
-    return mesh.status();
-  }
-
-  /// The traffic of this node's mesh.
-  public MeshStats meshStats() {
-    return mesh.stats();
   }
 
   /// Stops every task because the node leaves the cluster. Bound the wait: the managers may be

@@ -1,9 +1,9 @@
 package dev.skein.bench.assign;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.ControlConnection;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.proto.v1.ListRequest;

@@ -1,6 +1,6 @@
 package dev.skein.bench.assign;
 
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;

@@ -1,6 +1,6 @@
 package dev.skein.bench.cluster;
 
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.IdentityStore;

@@ -1,7 +1,7 @@
 package dev.skein.bench.cluster;
 
 import com.google.gson.JsonArray;
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;

@@ -1,9 +1,9 @@
 package dev.skein.bench.footprint;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.bench.cluster.ProcessUse;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;

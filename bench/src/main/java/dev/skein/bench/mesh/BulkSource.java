@@ -1,6 +1,6 @@
 package dev.skein.bench.mesh;
 
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.overlay.kernel.Namespace;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.mesh.Testbed.Route;
+import dev.skein.cli.RealTime;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.PublishedPort;

@@ -1,6 +1,6 @@
 package dev.skein.bench.mesh;
 
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;

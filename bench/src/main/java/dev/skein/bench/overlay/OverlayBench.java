@@ -1,8 +1,8 @@
 package dev.skein.bench.overlay;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.mesh.BulkSource;
+import dev.skein.cli.RealTime;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;

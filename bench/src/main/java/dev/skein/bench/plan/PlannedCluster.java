@@ -1,7 +1,7 @@
 package dev.skein.bench.plan;
 
 import com.sun.management.OperatingSystemMXBean;
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.manager.loop.ControlCore;
 import dev.skein.manager.loop.Planners;
 import dev.skein.model.Times;
@@ -176,20 +176,18 @@ final class PlannedCluster {
   /// Reports one running task again.
   void refresh(int number) {
     var task = task(number);
-    commit(
-        ChangeSets.of(
-            now, List.of(status(task, TaskState.TASK_STATE_RUNNING, "report " + number))));
+    commit(ChangeSets.of(now, status(task, TaskState.TASK_STATE_RUNNING, "report " + number)));
     settle();
   }
 
   /// Fails one task and runs its successor.
   void failAndReplace(int number) {
     var failed = task(number);
-    commit(ChangeSets.of(now, List.of(status(failed, TaskState.TASK_STATE_FAILED, "failed"))));
+    commit(ChangeSets.of(now, status(failed, TaskState.TASK_STATE_FAILED, "failed")));
     settle();
     for (var task : state.tasksOfSlot(failed.getServiceId(), failed.getSlot())) {
       if (task.getStatus().getState() == TaskState.TASK_STATE_ASSIGNED) {
-        commit(ChangeSets.of(now, List.of(status(task, TaskState.TASK_STATE_RUNNING, "started"))));
+        commit(ChangeSets.of(now, status(task, TaskState.TASK_STATE_RUNNING, "started")));
         settle();
         taskIds.set(index(number), task.getId());
         return;

@@ -2,8 +2,8 @@ package dev.skein.bench.start;
 
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;

@@ -1,8 +1,8 @@
 package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.ProcessUse;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;

@@ -2,7 +2,7 @@ package dev.skein.bench.swarm;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevCluster;

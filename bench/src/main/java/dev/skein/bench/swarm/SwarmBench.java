@@ -1,7 +1,7 @@
 package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;

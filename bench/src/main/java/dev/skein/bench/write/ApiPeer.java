@@ -1,8 +1,8 @@
 package dev.skein.bench.write;
 
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.ControlConnection;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.cli.RealTime;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;

@@ -1,7 +1,7 @@
 package dev.skein.bench.write;
 
 import com.google.protobuf.ByteString;
-import dev.skein.bench.RealTime;
+import dev.skein.cli.RealTime;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.Service;
@@ -131,8 +131,7 @@ public final class StoreMember {
     var changed = objects.get(writer).toBuilder();
     changed.getSpecBuilder().putLabels("value", value());
     var service = changed.build();
-    var index =
-        store.propose(ChangeSets.of(Instant.now(), List.of(ChangeSets.update(service)))).get();
+    var index = store.propose(ChangeSets.of(Instant.now(), ChangeSets.update(service))).get();
     objects.set(writer, at(service, index));
   }
 

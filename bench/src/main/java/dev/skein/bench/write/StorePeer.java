@@ -1,7 +1,7 @@
 package dev.skein.bench.write;
 
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.cli.RealTime;
 import dev.skein.manager.auth.NodeSubject;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.RootAuthority;

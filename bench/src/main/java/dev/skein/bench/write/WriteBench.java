@@ -1,8 +1,8 @@
 package dev.skein.bench.write;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.RealTime;
 import dev.skein.bench.cluster.ProcessUse;
+import dev.skein.cli.RealTime;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.ArrayList;

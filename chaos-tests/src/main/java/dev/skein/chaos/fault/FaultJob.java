@@ -2,10 +2,10 @@ package dev.skein.chaos.fault;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.chaos.RealTime;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Member;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;

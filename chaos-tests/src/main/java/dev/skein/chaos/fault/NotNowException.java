@@ -4,8 +4,6 @@ import java.io.IOException;
 
 /// A fault found nothing to act on, and did nothing. Count it neither as injected nor as survived.
 public final class NotNowException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   private final String why;
 
   /// Creates the exception with the reason.

@@ -1,11 +1,11 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.RealTime;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
+import dev.skein.cli.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

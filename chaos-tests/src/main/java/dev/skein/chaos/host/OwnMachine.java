@@ -1,9 +1,9 @@
 package dev.skein.chaos.host;
 
-import dev.skein.chaos.RealTime;
 import dev.skein.chaos.lab.Detached;
 import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;

@@ -1,10 +1,10 @@
 package dev.skein.chaos.lab;
 
 import com.google.gson.JsonObject;
-import dev.skein.chaos.RealTime;
 import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.workload.Manager;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;

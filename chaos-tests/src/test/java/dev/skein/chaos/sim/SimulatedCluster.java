@@ -323,7 +323,7 @@ public final class SimulatedCluster {
   void propose(Change change) {
     var to = leader;
     if (to != null) {
-      to.propose(ChangeSets.of(to.clock(), List.of(change)), outcome -> {});
+      to.propose(ChangeSets.of(to.clock(), change), outcome -> {});
     }
   }
 

@@ -9,7 +9,6 @@ import dev.skein.chaos.cluster.Http;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
@@ -44,15 +43,12 @@ final class DockerStoryTest {
     assertThat(
             new Docker(n2)
                 .ok(
-                    "swarm",
-                    "join",
-                    "--token",
-                    token,
-                    "--advertise-addr",
-                    n2.rpc(),
-                    "--listen-addr",
-                    n2.rpc(),
-                    n1.rpc()))
+                    words(
+                        "swarm join --token ? --advertise-addr ? --listen-addr ? ?",
+                        token,
+                        n2.rpc(),
+                        n2.rpc(),
+                        n1.rpc())))
         .contains("This node joined a swarm as a worker.");
     CLUSTER.awaitReady(2, 1);
     assertThat(docker.ok("swarm", "join-token", "--rotate", "-q", "worker")).isNotEqualTo(token);
@@ -105,13 +101,7 @@ final class DockerStoryTest {
       Await.until(
           node.name() + " answers",
           SOON,
-          () -> {
-            try {
-              assertThat(Http.whoami(node.address(), 8080).get("Service")).isEqualTo("web");
-            } catch (IOException e) {
-              throw new AssertionError(e);
-            }
-          });
+          () -> assertThat(Http.whoami(node.address(), 8080).get("Service")).isEqualTo("web"));
     }
     Await.until(
         "the log is there",

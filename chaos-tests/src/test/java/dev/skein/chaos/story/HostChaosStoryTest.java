@@ -1,5 +1,6 @@
 package dev.skein.chaos.story;
 
+import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -183,14 +184,12 @@ class HostChaosStoryTest {
       files[i] = keys.resolve(files[i]).toString();
     }
     m1.useOptions(
-        "--api-listen",
-        listen,
-        "--api-tlscacert",
-        files[0],
-        "--api-tlscert",
-        files[1],
-        "--api-tlskey",
-        files[2]);
+        words(
+            "--api-listen ? --api-tlscacert ? --api-tlscert ? --api-tlskey ?",
+            listen,
+            files[0],
+            files[1],
+            files[2]));
     m1.terminate();
     m1.start();
     CLUSTER.awaitReady(4, 3);

@@ -297,13 +297,10 @@ final class ServiceStoryTest {
       Await.until(
           "a datagram is answered at " + node.name(),
           SOON,
-          () -> {
-            try {
-              assertThat(Http.udp(node.address(), 8053, "ping")).contains("echo.").contains("ping");
-            } catch (IOException e) {
-              throw new AssertionError(e);
-            }
-          });
+          () ->
+              assertThat(Http.udp(node.address(), 8053, "ping"))
+                  .contains("echo.")
+                  .contains("ping"));
     }
     cli.ok("service", "rm", "echo");
   }
@@ -320,13 +317,9 @@ final class ServiceStoryTest {
     Await.until(
         "w2 answers",
         SOON,
-        () -> {
-          try {
-            assertThat(Http.whoami(CLUSTER.node("w2").address(), 9090).get("Node")).isEqualTo("w2");
-          } catch (IOException e) {
-            throw new AssertionError(e);
-          }
-        });
+        () ->
+            assertThat(Http.whoami(CLUSTER.node("w2").address(), 9090).get("Node"))
+                .isEqualTo("w2"));
     org.assertj.core.api.Assertions.assertThatThrownBy(
             () -> Http.get(CLUSTER.node("w1").address(), 9090, "/"))
         .isInstanceOf(java.net.ConnectException.class);

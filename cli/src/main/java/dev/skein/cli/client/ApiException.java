@@ -5,8 +5,6 @@ import java.util.Optional;
 
 /// The daemon answered with an error.
 public final class ApiException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   private final int status;
 
   /// @param status HTTP status code, 400 and up

@@ -7,8 +7,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The answer to a change was lost: the change may have been made, or may still be.
 public final class UnknownOutcomeException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   /// @param message how the answer was lost, in full sentences for the user
   /// @param target the request's target
   /// @param body the request's body; null for none

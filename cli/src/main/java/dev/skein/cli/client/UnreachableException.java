@@ -7,8 +7,6 @@ import org.jspecify.annotations.Nullable;
 /// or the time ran out. Nothing was changed; if a change may have reached the daemon,
 /// [UnknownOutcomeException] is thrown instead.
 public final class UnreachableException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   /// @param message full sentences for the user
   public UnreachableException(String message, @Nullable Throwable cause) {
     super(message, cause);

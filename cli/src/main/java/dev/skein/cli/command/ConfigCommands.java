@@ -230,14 +230,7 @@ enum ConfigCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))
-        .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    noun,
-                    name -> client.object(Query.of(path(), name).toString()),
-                    this::pretty));
+        .calls(Inspection.of(noun, path(), this::pretty));
   }
 
   private String pretty(JsonObject config) {
@@ -261,14 +254,6 @@ enum ConfigCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} rm {name}"))
-        .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> {
-                      client.delete(Query.of(path(), name).toString());
-                      context.println(name);
-                    }));
+        .calls(ForEachArgument.removing(path()));
   }
 }

@@ -5,8 +5,6 @@ import java.io.IOException;
 /// The command itself failed, not the daemon. The program prints the message and ends with
 /// [dev.skein.cli.ExitCode#FAILURE].
 public final class FailureException extends IOException {
-  private static final long serialVersionUID = 1L;
-
   /// @param message the problem and the remedy
   public FailureException(String message) {
     super(message);

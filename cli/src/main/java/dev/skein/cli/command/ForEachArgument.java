@@ -1,6 +1,7 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.ExitCode;
+import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
 import java.io.IOException;
 
@@ -28,5 +29,18 @@ final class ForEachArgument {
       }
     }
     return code;
+  }
+
+  /// The action that removes objects below a path of the API, with `--force` if it is given.
+  static Command.ClientAction removing(String path) {
+    return (context, arguments, client) -> {
+      Step remove =
+          name -> {
+            Query query = Query.of(path, name);
+            client.delete((arguments.is("force") ? query.with("force", "1") : query).toString());
+            context.println(name);
+          };
+      return run(context, arguments.positional(), remove);
+    };
   }
 }

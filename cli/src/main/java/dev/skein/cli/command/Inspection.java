@@ -4,6 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.model.template.Template;
@@ -28,6 +29,14 @@ final class Inspection {
   }
 
   private Inspection() {}
+
+  /// The action that prints objects below a path of the API.
+  static Command.ClientAction of(String kind, String path, Function<JsonObject, String> pretty) {
+    return (context, arguments, client) -> {
+      Fetch fetch = name -> client.object(Query.of(path, name).toString());
+      return run(context, arguments, kind, fetch, pretty);
+    };
+  }
 
   /// Prints the objects that exist and reports the missing ones.
   ///

@@ -159,18 +159,6 @@ final class NodeCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node rm node-3", "skein node rm --force node-3")
-        .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> {
-                      Query query = Query.of("/nodes", name);
-                      if (arguments.is("force")) {
-                        query.with("force", "1");
-                      }
-                      client.delete(query.toString());
-                      context.println(name);
-                    }));
+        .calls(ForEachArgument.removing("/nodes"));
   }
 }

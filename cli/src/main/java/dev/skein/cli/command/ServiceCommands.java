@@ -60,14 +60,6 @@ final class ServiceCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples("skein service rm web")
-        .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> {
-                      client.delete(Query.of("/services", name).toString());
-                      context.println(name);
-                    }));
+        .calls(ForEachArgument.removing("/services"));
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.cli.command;
 
-import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
@@ -26,13 +25,6 @@ final class TaskInspection {
         .examples(
             "skein task inspect 0znn1jhdq4zo",
             "skein task inspect --format '{{.Status.State}}: {{.Status.Err}}' 0znn1jhdq4zo")
-        .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "task",
-                    id -> client.object(Query.of("/tasks", id).toString()),
-                    task -> ""));
+        .calls(Inspection.of("task", "/tasks", task -> ""));
   }
 }

@@ -3,8 +3,6 @@ package dev.skein.cli.command;
 /// The command line is wrong. The program prints the message, points to the help, and ends with
 /// [dev.skein.cli.ExitCode#USAGE].
 public final class UsageException extends RuntimeException {
-  private static final long serialVersionUID = 1L;
-
   /// @param message the problem, with the offending value
   public UsageException(String message) {
     super(message);

@@ -114,14 +114,7 @@ final class VolumeCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
-        .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "volume",
-                    name -> client.object(Query.of("/volumes", name).toString()),
-                    VolumeCommands::pretty));
+        .calls(Inspection.of("volume", "/volumes", VolumeCommands::pretty));
   }
 
   private static String pretty(JsonObject volume) {

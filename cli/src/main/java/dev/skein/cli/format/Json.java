@@ -34,8 +34,6 @@ public final class Json {
 
   /// The text is not JSON.
   public static final class SyntaxException extends Exception {
-    private static final long serialVersionUID = 1L;
-
     SyntaxException(@Nullable String message) {
       super(message);
     }

@@ -27,8 +27,6 @@ record Request(
 
   /// This server doesn't understand the request.
   static final class MalformedException extends Exception {
-    private static final long serialVersionUID = 1L;
-
     MalformedException(String message) {
       super(message);
     }

@@ -194,17 +194,11 @@ class EngineClientTest {
   @Test
   void aTcpEndpointIsSpokenToWithCertificatesOfBothSides() throws Exception {
     keytool(
-        "-genkeypair",
-        "-alias",
-        "x",
-        "-keyalg",
-        "EC",
-        "-dname",
-        "CN=localhost",
-        "-ext",
-        "san=ip:127.0.0.1",
-        "-validity",
-        "2");
+        """
+        -genkeypair -alias x -keyalg EC -dname CN=localhost -ext san=ip:127.0.0.1
+        -validity 2
+        """
+            .split("\\s"));
     KeyStore store =
         KeyStore.getInstance(directory.resolve("k.p12").toFile(), "secret".toCharArray());
     pem("cert.pem", "CERTIFICATE", store.getCertificate("x").getEncoded());

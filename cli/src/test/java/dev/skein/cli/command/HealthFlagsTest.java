@@ -5,22 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// What the options about health, restarts and placement write into a service's specification.
 class HealthFlagsTest {
-  private CommandLineFixture skein;
+  @AutoClose private CommandLineFixture skein;
 
   @BeforeEach
   void start() throws IOException {
     skein = new CommandLineFixture();
-  }
-
-  @AfterEach
-  void stop() throws IOException {
-    skein.close();
   }
 
   private String created(String... flags) {
@@ -70,16 +65,11 @@ class HealthFlagsTest {
     assertThat(created("--no-healthcheck")).contains("\"Test\":[\"NONE\"]");
     assertThat(
             created(
-                "--health-tcp",
-                "1",
-                "--health-timeout",
-                "1s",
-                "--health-retries",
-                "5",
-                "--health-start-period",
-                "3s",
-                "--health-start-interval",
-                "4s"))
+                """
+                --health-tcp 1 --health-timeout 1s --health-retries 5 --health-start-period 3s
+                --health-start-interval 4s
+                """
+                    .split("\\s")))
         .contains("\"Timeout\":1000000000,\"Retries\":5,\"StartPeriod\":3000000000")
         .contains("\"StartInterval\":4000000000");
   }
@@ -117,12 +107,8 @@ class HealthFlagsTest {
   void backOffStrategyAndGenericResourcesAreWritten() {
     assertThat(
             created(
-                "--restart-backoff",
-                "5m",
-                "--placement-strategy",
-                "binpack",
-                "--generic-resource",
-                "gpu=2"))
+                "--restart-backoff 5m --placement-strategy binpack --generic-resource gpu=2"
+                    .split("\\s")))
         .contains("\"MaxDelay\":300000000000")
         .contains("\"Strategy\":\"binpack\"")
         .contains(

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -68,16 +68,11 @@ class ProgramTest {
         "Err":"task: non-zero exit (1) and more than fits"}}]\
       """;
 
-  private CommandLineFixture skein;
+  @AutoClose private CommandLineFixture skein;
 
   @BeforeEach
   void start() throws IOException {
     skein = new CommandLineFixture();
-  }
-
-  @AfterEach
-  void stop() throws IOException {
-    skein.close();
   }
 
   @Test
@@ -383,10 +378,7 @@ class ProgramTest {
     assertUsage(
         "unknown flag: --filtre. Did you mean --filter?",
         "skein node ls",
-        "node",
-        "ls",
-        "--filtre",
-        "a=b");
+        words("node ls --filtre a=b"));
     assertUsage("unknown shorthand flag: 'x' in -x", "skein node ls", "node", "ls", "-qx");
     assertUsage("flag needs an argument: --format", "skein node ls", "node", "ls", "--format");
     assertUsage("requires at least 1 argument.", "skein node rm", "node", "rm");
@@ -399,25 +391,16 @@ class ProgramTest {
         "invalid argument \"99999:80\" for \"-p, --publish\" flag: invalid published port:"
             + " \"99999\"",
         "skein service create",
-        "service",
-        "create",
-        "-p",
-        "99999:80",
-        "img");
+        words("service create -p 99999:80 img"));
     assertUsage("invalid scale specifier 'web'", "skein service scale", "service", "scale", "web");
     assertUsage(
         "invalid replicas value 'x' in 'web=x'",
         "skein service scale",
-        "service",
-        "scale",
-        "web=x");
+        words("service scale web=x"));
     assertUsage(
         "--dry-run does not go with --stop",
         "skein swarm rebalance",
-        "swarm",
-        "rebalance",
-        "--stop",
-        "--dry-run");
+        words("swarm rebalance --stop --dry-run"));
     assertUsage("invalid host \"ftp://x\"", "skein node ls", "-H", "ftp://x", "node", "ls");
     assertUsage("invalid filter 'role'", "skein node ls", "node", "ls", "--filter", "role");
     assertThat(skein.requestLines()).isEmpty();
@@ -840,51 +823,16 @@ class ProgramTest {
         .environment("HERE", "1");
     Result result =
         skein.run(
-            "service",
-            "create",
-            "-d",
-            "--name",
-            "web",
-            "--process",
-            "--replicas",
-            "3",
-            "--publish",
-            "8080:80",
-            "-e",
-            "A=b",
-            "-e",
-            "HERE",
-            "--env-file",
-            file.toString(),
-            "--label",
-            "l=1",
-            "--constraint",
-            "node.role==worker",
-            "--restart-condition",
-            "on-failure",
-            "--restart-delay",
-            "1m30s",
-            "--restart-max-attempts",
-            "3",
-            "--restart-window",
-            "500ms",
-            "--stop-grace-period",
-            "2s",
-            "--stop-signal",
-            "SIGINT",
-            "--workdir",
-            "/tmp",
-            "--user",
-            "nobody",
-            "--limit-memory",
-            "1.5g",
-            "--limit-cpu",
-            "0.5",
-            "--",
-            "skein",
-            "whoami",
-            "--port",
-            "80");
+            words(
+                """
+                service create -d --name web --process --replicas 3 --publish 8080:80 -e A=b -e
+                HERE --env-file '%s' --label l=1 --constraint node.role==worker
+                --restart-condition on-failure --restart-delay 1m30s --restart-max-attempts 3
+                --restart-window 500ms --stop-grace-period 2s --stop-signal SIGINT
+                --workdir /tmp --user nobody --limit-memory 1.5g --limit-cpu 0.5 -- skein whoami
+                --port 80
+                """
+                    .formatted(file.toString())));
     assertThat(result.err()).isEmpty();
     assertThat(result.out()).isEqualTo("s1\n");
     assertThat(skein.body("POST"))
@@ -906,16 +854,7 @@ class ProgramTest {
   @Test
   void createOfAnImageIsGlobalOnRequest() {
     skein.on("POST /services/create", () -> Answer.json(201, "{\"ID\":\"s1\"}"));
-    skein.run(
-        "service",
-        "create",
-        "--no-resolve-image",
-        "-d",
-        "--mode",
-        "global",
-        "nginx",
-        "-g",
-        "daemon off;");
+    skein.run(words("service create --no-resolve-image -d --mode global nginx -g 'daemon off;'"));
     assertThat(skein.body("POST"))
         .isEqualTo(
             "{\"Name\":\"\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"nginx\","

@@ -12,8 +12,6 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
-import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.GetRootCertificateResponse;
@@ -26,7 +24,7 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
-import dev.skein.proto.v1.Object;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import io.grpc.Channel;
@@ -37,7 +35,6 @@ import io.grpc.stub.StreamObserver;
 import java.security.SecureRandom;
 import java.time.InstantSource;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 
 /// Issues node certificates. Runs on every manager; followers forward requests for certificates to
 /// the leader.
@@ -127,22 +124,16 @@ public final class CertificateAuthorityService
     var cluster = cluster(state);
     var role = roleOf(cluster, request.getToken());
     if (role == NodeRole.NODE_ROLE_MANAGER && !request.getManagerProblem().isEmpty()) {
-      throw Status.FAILED_PRECONDITION
-          .withDescription("this node can't be a manager: " + request.getManagerProblem())
-          .asException();
+      throw Rejection.precondition("this node can't be a manager: %s", request.getManagerProblem());
     }
     if (state.nodes().size() >= NODES_MAX) {
-      throw Status.RESOURCE_EXHAUSTED
-          .withDescription("this swarm already has " + NODES_MAX + " nodes, which is the limit")
-          .asException();
+      throw Rejection.exhausted("this swarm already has %s nodes, which is the limit", NODES_MAX);
     }
     var intake = new Intake();
     var hostname = intake.line("host name", request.getHostname(), Intake.HOSTNAME_CHARS);
     var addr = intake.line("address", request.getAddr(), Intake.HOSTNAME_CHARS);
     if (!intake.remarks().isEmpty()) {
-      throw Status.INVALID_ARGUMENT
-          .withDescription("this node can't join with this: " + intake.remarks())
-          .asException();
+      throw Rejection.invalid("this node can't join with this: %s", intake.remarks());
     }
     var problem = addr.isEmpty() ? null : ReportedAddress.problem(state, addr, "");
     if (problem != null) {
@@ -160,11 +151,7 @@ public final class CertificateAuthorityService
     if (request.hasEphemeralAfter()) {
       spec.setEphemeralAfter(request.getEphemeralAfter());
     }
-    try {
-      Admission.requireValid(spec.build());
-    } catch (Rejection rejection) {
-      throw rejection.asStatus();
-    }
+    Admission.requireValid(spec.build());
     var now = clock.instant();
     var known = joining(state, request.getCsr());
     var node =
@@ -177,13 +164,7 @@ public final class CertificateAuthorityService
                     .setAddr(addr)
                     .setSince(Times.timestamp(now)))
             .setRole(role);
-    return sign(
-        cluster,
-        node,
-        request.getCsr(),
-        state.node(known.getId()) == null
-            ? Change.newBuilder()::setCreate
-            : Change.newBuilder()::setUpdate);
+    return sign(cluster, node, request.getCsr(), state.node(known.getId()) == null);
   }
 
   /// The joining node: a new one, or a known one whose earlier answer was lost.
@@ -200,9 +181,7 @@ public final class CertificateAuthorityService
     }
     // Managers learn a node's platform when it first connects.
     if (known.getDescription().hasPlatform()) {
-      throw Status.FAILED_PRECONDITION
-          .withDescription("node " + id + " has joined already, and has a certificate")
-          .asException();
+      throw Rejection.precondition("node %s has joined already, and has a certificate", id);
     }
     return known;
   }
@@ -228,7 +207,7 @@ public final class CertificateAuthorityService
     if (caller.outOfDate() != null) {
       renewed.setCertificateRenewedFrom(Times.timestamp(caller.outOfDate()));
     }
-    return sign(cluster(state), renewed, request.getCsr(), Change.newBuilder()::setUpdate);
+    return sign(cluster(state), renewed, request.getCsr(), false);
   }
 
   /// A certificate that is not valid now can be renewed if it is the node's latest. The one before
@@ -249,7 +228,7 @@ public final class CertificateAuthorityService
   }
 
   private IssueCertificateResponse sign(
-      Cluster cluster, Node.Builder node, String request, Function<Object, Change.Builder> change)
+      Cluster cluster, Node.Builder node, String request, boolean isNew)
       throws StatusException, InterruptedException {
     var now = clock.instant();
     var expiry = Defaults.nodeCertificateExpiry(cluster);
@@ -266,12 +245,8 @@ public final class CertificateAuthorityService
       throw Status.INVALID_ARGUMENT.withDescription(e.getMessage()).asException();
     }
     node.setCertificateExpiresAt(Times.timestamp(now.plus(expiry)));
-    Answer.await(
-        store.propose(
-            ChangeSet.newBuilder()
-                .setProposedAt(Times.timestamp(now))
-                .addChanges(change.apply(Object.newBuilder().setNode(node).build()))
-                .build()));
+    var change = isNew ? ChangeSets.create(node.build()) : ChangeSets.update(node.build());
+    Answer.await(store.propose(ChangeSets.of(now, change)));
     if (!Roots.trusted(cluster(store.state())).equals(Roots.trusted(cluster))) {
       // The rotation did not wait for a node that it did not know yet.
       throw Status.ABORTED.withDescription("the root is being rotated; try again").asException();
@@ -296,9 +271,7 @@ public final class CertificateAuthorityService
     if (worker) {
       return NodeRole.NODE_ROLE_WORKER;
     }
-    throw Status.INVALID_ARGUMENT
-        .withDescription("A valid join token is necessary to join this cluster")
-        .asException();
+    throw Rejection.invalid("A valid join token is necessary to join this cluster");
   }
 
   private static Cluster cluster(ClusterState state) throws StatusException {

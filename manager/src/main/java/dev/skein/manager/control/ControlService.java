@@ -43,7 +43,6 @@ import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateObjectResponse;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateServiceResponse;
-import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
@@ -61,6 +60,7 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /// The control API. Only the leader can serve it; on other managers the store's error names the
@@ -128,16 +128,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void get(GetRequest request, StreamObserver<GetResponse> observer) {
-    Answer.to(
-        observer,
-        () -> {
-          var state = Answer.await(store.read());
-          try {
-            return found(state, request);
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
-          }
-        });
+    Answer.to(observer, () -> found(Answer.await(store.read()), request));
   }
 
   private GetResponse found(ClusterState state, GetRequest request) throws Rejection {
@@ -182,12 +173,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = Answer.await(store.read());
-          try {
-            return ServiceExplanation.of(
-                state, Lookup.service(state, request.getRef()), clock.instant());
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
-          }
+          return ServiceExplanation.of(
+              state, Lookup.service(state, request.getRef()), clock.instant());
         });
   }
 
@@ -205,7 +192,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   private void sendEvents(EventsRequest request, ServerStream<Event> stream)
-      throws Rejection, StatusException, InterruptedException {
+      throws StatusException, InterruptedException {
     var filter = new EventFilter(request);
     // Without a start, the stream begins after the latest committed entry.
     var cursor = cursor(request, Answer.await(store.read()).index());
@@ -254,25 +241,21 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         () -> {
           var state = Answer.await(store.read());
           var view = new StatsView(state, stats.fresh(), Slot::taskName);
-          try {
-            return switch (request.getKind()) {
-              case OBJECT_KIND_NODE -> view.of(Lookup.node(state, request.getRef()));
-              case OBJECT_KIND_SERVICE -> view.of(Lookup.service(state, request.getRef()));
-              case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
-              default ->
-                  throw Rejection.invalid(
-                      "there are no stats of kind %d: ask for a service, a node or nothing",
-                      request.getKindValue());
-            };
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
-          }
+          return switch (request.getKind()) {
+            case OBJECT_KIND_NODE -> view.of(Lookup.node(state, request.getRef()));
+            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(state, request.getRef()));
+            case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
+            default ->
+                throw Rejection.invalid(
+                    "there are no stats of kind %d: ask for a service, a node or nothing",
+                    request.getKindValue());
+          };
         });
   }
 
   @FunctionalInterface
   private interface StreamWork {
-    void send() throws Rejection, StatusException, InterruptedException;
+    void send() throws StatusException, InterruptedException;
   }
 
   private void stream(ServerStream<?> stream, StreamWork work) {
@@ -283,8 +266,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
                   try {
                     work.send();
                     stream.complete();
-                  } catch (Rejection rejection) {
-                    stream.fail(rejection.asStatus());
+
                   } catch (StatusException failure) {
                     stream.fail(failure);
                   } catch (CancellationException gone) {
@@ -305,63 +287,53 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void createService(
       CreateServiceRequest request, StreamObserver<CreateServiceResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.CreateService(request, ids.next(), clock.instant()));
-          return CreateServiceResponse.newBuilder()
-              .setId(done.admitted().id())
-              .addAllWarnings(done.admitted().warnings())
-              .setIndex(done.index())
-              .build();
-        });
+        new Mutation.CreateService(request, ids.next(), clock.instant()),
+        done ->
+            CreateServiceResponse.newBuilder()
+                .setId(done.admitted().id())
+                .addAllWarnings(done.admitted().warnings())
+                .setIndex(done.index())
+                .build());
   }
 
   @Override
   public void updateService(
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.UpdateService(request, clock.instant()));
-          return UpdateServiceResponse.newBuilder()
-              .setVersion(Version.newBuilder().setIndex(done.index()))
-              .addAllWarnings(done.admitted().warnings())
-              .build();
-        });
+        new Mutation.UpdateService(request, clock.instant()),
+        done ->
+            UpdateServiceResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   @Override
   public void removeService(
       RemoveServiceRequest request, StreamObserver<RemoveServiceResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.RemoveService(request));
-          return RemoveServiceResponse.newBuilder().setIndex(done.index()).build();
-        });
+        new Mutation.RemoveService(request),
+        done -> RemoveServiceResponse.newBuilder().setIndex(done.index()).build());
   }
 
   @Override
   public void updateNode(UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.UpdateNode(request, clock.instant()));
-          return UpdateNodeResponse.newBuilder()
-              .setVersion(Version.newBuilder().setIndex(done.index()))
-              .build();
-        });
+        new Mutation.UpdateNode(request, clock.instant()),
+        done -> UpdateNodeResponse.newBuilder().setVersion(done.version()).build());
   }
 
   @Override
   public void removeNode(RemoveNodeRequest request, StreamObserver<RemoveNodeResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.RemoveNode(request));
-          return RemoveNodeResponse.newBuilder().setIndex(done.index()).build();
-        });
+        new Mutation.RemoveNode(request),
+        done -> RemoveNodeResponse.newBuilder().setIndex(done.index()).build());
   }
 
   @Override
@@ -370,17 +342,13 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = Answer.await(store.read());
-          try {
-            var node = Lookup.node(state, request.getRef());
-            if (!node.hasManagerStatus()) {
-              throw Rejection.precondition(
-                  "node %s is not a manager: promote it first", request.getRef());
-            }
-            Answer.await(succession.to(node.getId()));
-            return LeadNodeResponse.getDefaultInstance();
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
+          var node = Lookup.node(state, request.getRef());
+          if (!node.hasManagerStatus()) {
+            throw Rejection.precondition(
+                "node %s is not a manager: promote it first", request.getRef());
           }
+          Answer.await(succession.to(node.getId()));
+          return LeadNodeResponse.getDefaultInstance();
         });
   }
 
@@ -390,55 +358,44 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var done = commit(new Mutation.UpdateCluster(request, clock.instant()));
-          try {
-            return UpdateClusterResponse.newBuilder()
-                .setCluster(ObjectView.cluster(Lookup.cluster(store.state())))
-                .setIndex(done.index())
-                .build();
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
-          }
-        });
-  }
-
-  @Override
-  public void createObject(
-      CreateObjectRequest request, StreamObserver<CreateObjectResponse> observer) {
-    Answer.to(
-        observer,
-        () -> {
-          var done = commit(new Mutation.CreateObject(request, ids.next()));
-          return CreateObjectResponse.newBuilder()
-              .addAllWarnings(done.admitted().warnings())
-              .setId(done.admitted().id())
+          var done = mutations.commit(new Mutation.UpdateCluster(request, clock.instant()));
+          return UpdateClusterResponse.newBuilder()
+              .setCluster(ObjectView.cluster(Lookup.cluster(store.state())))
               .setIndex(done.index())
               .build();
         });
   }
 
   @Override
+  public void createObject(
+      CreateObjectRequest request, StreamObserver<CreateObjectResponse> observer) {
+    change(
+        observer,
+        new Mutation.CreateObject(request, ids.next()),
+        done ->
+            CreateObjectResponse.newBuilder()
+                .addAllWarnings(done.admitted().warnings())
+                .setId(done.admitted().id())
+                .setIndex(done.index())
+                .build());
+  }
+
+  @Override
   public void updateObject(
       UpdateObjectRequest request, StreamObserver<UpdateObjectResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.UpdateObject(request, ids.next(), clock.instant()));
-          return UpdateObjectResponse.newBuilder()
-              .setVersion(Version.newBuilder().setIndex(done.index()))
-              .build();
-        });
+        new Mutation.UpdateObject(request, ids.next(), clock.instant()),
+        done -> UpdateObjectResponse.newBuilder().setVersion(done.version()).build());
   }
 
   @Override
   public void removeObject(
       RemoveObjectRequest request, StreamObserver<RemoveObjectResponse> observer) {
-    Answer.to(
+    change(
         observer,
-        () -> {
-          var done = commit(new Mutation.RemoveObject(request));
-          return RemoveObjectResponse.newBuilder().setIndex(done.index()).build();
-        });
+        new Mutation.RemoveObject(request),
+        done -> RemoveObjectResponse.newBuilder().setIndex(done.index()).build());
   }
 
   @Override
@@ -449,18 +406,16 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var id = ids.next();
           var now = clock.instant();
           if (!request.getDryRun()) {
-            commit(new Mutation.Rearrange(request, id, now));
+            mutations.commit(new Mutation.Rearrange(request, id, now));
             return RearrangeAdmission.answer(store.state(), id);
           }
-          try {
-            return RearrangeAdmission.proposal(Answer.await(store.read()), request);
-          } catch (Rejection rejection) {
-            throw rejection.asStatus();
-          }
+          return RearrangeAdmission.proposal(Answer.await(store.read()), request);
         });
   }
 
-  private Mutations.Done commit(Mutation mutation) throws StatusException, InterruptedException {
-    return mutations.commit(mutation);
+  /// Commits a mutation, then answers.
+  private <T> void change(
+      StreamObserver<T> observer, Mutation mutation, Function<Mutations.Done, T> answer) {
+    Answer.to(observer, () -> answer.apply(mutations.commit(mutation)));
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.manager.control;
 
 import dev.skein.manager.control.Admission.Admitted;
 import dev.skein.manager.rpc.Answer;
+import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.StoreException;
@@ -31,7 +32,11 @@ public final class Mutations {
   /// A committed mutation.
   ///
   /// @param index Raft index of the log entry
-  public record Done(long index, Admitted admitted) {}
+  public record Done(long index, Admitted admitted) {
+    Version version() {
+      return Version.newBuilder().setIndex(index).build();
+    }
+  }
 
   /// Validates and proposes a mutation until it is committed or refused. The first attempt uses the
   /// local state, which on a leader is nearly always the latest. A refusal counts only on a state
@@ -48,7 +53,7 @@ public final class Mutations {
         admitted = admission.admit(state, mutation);
       } catch (Rejection rejection) {
         if (proven) {
-          throw rejection.asStatus();
+          throw rejection;
         }
         continue;
       }

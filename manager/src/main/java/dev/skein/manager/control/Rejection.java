@@ -6,28 +6,24 @@ import io.grpc.StatusException;
 
 /// A refused request. The message tells the user what is wrong, with the offending value, and what
 /// to do.
-public final class Rejection extends Exception {
-  private static final long serialVersionUID = 1L;
-
-  private final Status.Code code;
-
+public final class Rejection extends StatusException {
   private Rejection(Status.Code code, String message) {
-    super(message);
-    this.code = code;
+    super(code.toStatus().withDescription(message));
   }
 
   public Status.Code code() {
-    return code;
+    return getStatus().getCode();
   }
 
-  /// The gRPC error for the client.
-  public StatusException asStatus() {
-    return code.toStatus().withDescription(getMessage()).asException();
+  /// The message without gRPC's code.
+  @Override
+  public String getMessage() {
+    return String.valueOf(getStatus().getDescription());
   }
 
   /// The request itself is invalid.
   @FormatMethod
-  static Rejection invalid(String format, Object... values) {
+  public static Rejection invalid(String format, Object... values) {
     return new Rejection(Status.Code.INVALID_ARGUMENT, format.formatted(values));
   }
 
@@ -45,13 +41,13 @@ public final class Rejection extends Exception {
 
   /// The cluster's current state does not allow the request.
   @FormatMethod
-  static Rejection precondition(String format, Object... values) {
+  public static Rejection precondition(String format, Object... values) {
     return new Rejection(Status.Code.FAILED_PRECONDITION, format.formatted(values));
   }
 
   /// A limit is reached.
   @FormatMethod
-  static Rejection exhausted(String format, Object... values) {
+  public static Rejection exhausted(String format, Object... values) {
     return new Rejection(Status.Code.RESOURCE_EXHAUSTED, format.formatted(values));
   }
 

@@ -3,15 +3,11 @@ package dev.skein.manager.control;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 
 /// A response stream whose sender waits for the reader, so that a slow reader costs no memory. Only
 /// one thread may send. Must be created on the call's own thread, before its method returns.
 final class ServerStream<T> {
   private final ServerCallStreamObserver<T> observer;
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition changed = lock.newCondition();
   private final Runnable ended;
 
   /// @param ended called on a gRPC thread when the client cancels
@@ -27,13 +23,8 @@ final class ServerStream<T> {
     ended.run();
   }
 
-  private void wake() {
-    lock.lock();
-    try {
-      changed.signalAll();
-    } finally {
-      lock.unlock();
-    }
+  private synchronized void wake() {
+    notifyAll();
   }
 
   boolean isCancelled() {
@@ -44,16 +35,13 @@ final class ServerStream<T> {
   ///
   /// @throws CancellationException if the client has cancelled
   void send(T message) throws InterruptedException {
-    lock.lock();
-    try {
+    synchronized (this) {
       while (!observer.isReady()) {
         if (observer.isCancelled()) {
           throw new CancellationException("the reader has gone");
         }
-        changed.await();
+        wait();
       }
-    } finally {
-      lock.unlock();
     }
     observer.onNext(message);
   }

@@ -14,7 +14,6 @@ import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
 import java.time.InstantSource;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -237,7 +236,7 @@ public final class ManagerRoster {
   }
 
   private void propose(Change change) {
-    store.propose(ChangeSets.of(clock.instant(), List.of(change))).join();
+    store.propose(ChangeSets.of(clock.instant(), change)).join();
   }
 
   private CompletableFuture<Void> run(Runnable work) {

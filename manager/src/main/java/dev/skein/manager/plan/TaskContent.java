@@ -2,11 +2,9 @@ package dev.skein.manager.plan;
 
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.ConfigReference;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.EndpointSpec;
-import dev.skein.proto.v1.FileTarget;
 import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.MountSpec;
@@ -15,7 +13,6 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
 import dev.skein.proto.v1.Resources;
-import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
@@ -107,20 +104,18 @@ public final class TaskContent {
             .addAllHosts(sorted(spec.getHostsList(), line -> line))
             .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
     // Docker's client lists them in no fixed order.
-    content.clearSecrets().addAllSecrets(byTarget(spec.getSecretsList(), SecretReference::getFile));
-    content.clearConfigs().addAllConfigs(byTarget(spec.getConfigsList(), ConfigReference::getFile));
+    content
+        .clearSecrets()
+        .addAllSecrets(sorted(spec.getSecretsList(), each -> each.getFile().getName()));
+    content
+        .clearConfigs()
+        .addAllConfigs(sorted(spec.getConfigsList(), each -> each.getFile().getName()));
     if (Defaults.hasHealthcheck(spec)) {
       content.setHealthcheck(Defaults.healthcheck(spec.getHealthcheck()));
     } else if (spec.getHealthcheck().getSerializedSize() == 0) {
       content.clearHealthcheck();
     }
     return content.build();
-  }
-
-  private static <R> List<R> byTarget(List<R> references, Function<R, FileTarget> file) {
-    return references.stream()
-        .sorted(Comparator.comparing(file.andThen(FileTarget::getName)))
-        .toList();
   }
 
   private static <T> List<T> sorted(List<T> all, Function<T, String> key) {

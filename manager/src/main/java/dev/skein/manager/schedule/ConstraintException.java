@@ -6,8 +6,6 @@ package dev.skein.manager.schedule;
 /// A well-formed constraint on something unknown, for example `foo==bar`, is accepted as in Docker:
 /// no node satisfies it.
 public final class ConstraintException extends Exception {
-  private static final long serialVersionUID = 1L;
-
   private final int column;
   private final boolean malformed;
 

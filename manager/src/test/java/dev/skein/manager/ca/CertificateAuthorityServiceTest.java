@@ -21,7 +21,6 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -109,7 +108,7 @@ class CertificateAuthorityServiceTest {
     var id = join(csr, false);
     var node = requireNonNull(store.state().node(id)).toBuilder();
     node.getDescriptionBuilder().setPlatform(Platform.newBuilder().setOs("linux"));
-    store.propose(ChangeSets.of(NOW, List.of(ChangeSets.update(node.build())))).join();
+    store.propose(ChangeSets.of(NOW, ChangeSets.update(node.build()))).join();
     assertThatThrownBy(() -> join(csr, false)).hasMessageContaining("has joined already");
   }
 }

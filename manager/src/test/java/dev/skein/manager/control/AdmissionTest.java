@@ -59,9 +59,7 @@ class AdmissionTest {
   void aClusterOfOneManager() {
     store.commit(
         ChangeSets.of(
-            NOW,
-            List.of(
-                ChangeSets.create(Specs.cluster()), ChangeSets.create(manager("m1", "alpha")))));
+            NOW, ChangeSets.create(Specs.cluster()), ChangeSets.create(manager("m1", "alpha"))));
     peers.add(peer("m1", true, true));
   }
 
@@ -123,7 +121,7 @@ class AdmissionTest {
         service("web").toBuilder()
             .setUpdateStatus(UpdateStatus.newBuilder().setMessage("noted"))
             .build();
-    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.update(noted))));
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(noted)));
     admit(update(changed("web", replicas(2)).setVersion(seen)));
     assertThat(refusal(update(changed("web", replicas(3)).setVersion(seen))))
         .isEqualTo("ABORTED update out of sequence");
@@ -231,7 +229,7 @@ class AdmissionTest {
   private void updateState(UpdateState state) {
     var service = service("web").toBuilder();
     service.getUpdateStatusBuilder().setState(state);
-    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.update(service.build()))));
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(service.build())));
   }
 
   @Test
@@ -337,11 +335,10 @@ class AdmissionTest {
     store.commit(
         ChangeSets.of(
             NOW,
-            List.of(
-                ChangeSets.update(
-                    service.toBuilder()
-                        .setEndpoint(Endpoint.newBuilder().addPorts(ingress(30_000, 80)))
-                        .build()))));
+            ChangeSets.update(
+                service.toBuilder()
+                    .setEndpoint(Endpoint.newBuilder().addPorts(ingress(30_000, 80)))
+                    .build())));
     assertThat(refusal(create(publishing("b", ingress(30_000, 80))))).contains("'30000'");
   }
 
@@ -506,7 +503,7 @@ class AdmissionTest {
   }
 
   private void addNode(Node node) {
-    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.create(node))));
+    store.commit(ChangeSets.of(NOW, ChangeSets.create(node)));
   }
 
   private void addManager(String id, String hostname, boolean reachable) {

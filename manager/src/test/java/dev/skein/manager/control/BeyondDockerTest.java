@@ -1,5 +1,6 @@
 package dev.skein.manager.control;
 
+import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -19,9 +20,7 @@ class BeyondDockerTest {
     var spec = World.replicated("web", 3).setMaxUnavailable(0);
     spec.setAutoscale(Autoscale.newBuilder().setMax(5).setTargetRps(9));
     spec.getUpdateConfigBuilder().setParallelism(2).setCanary(1);
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setMaxDelay(Times.proto(Duration.ofMinutes(1)));
+    restartPolicy(spec).setMaxDelay(Times.proto(Duration.ofMinutes(1)));
     spec.getTaskTemplateBuilder()
         .getPlacementBuilder()
         .addConstraints("node.role==worker")

@@ -108,10 +108,9 @@ class ControlServiceTest {
     store.store.commit(
         ChangeSets.of(
             NOW,
-            List.of(
-                ChangeSets.create(Specs.cluster()),
-                ChangeSets.create(manager("m1", "alpha")),
-                ChangeSets.create(worker("w1", "beta")))));
+            ChangeSets.create(Specs.cluster()),
+            ChangeSets.create(manager("m1", "alpha")),
+            ChangeSets.create(worker("w1", "beta"))));
     var random = new SecureRandom();
     var service =
         new ControlService(
@@ -311,9 +310,7 @@ class ControlServiceTest {
   private void createBy(String id) {
     store.store.commit(
         ChangeSets.of(
-            NOW,
-            List.of(
-                ChangeSets.create(Service.newBuilder().setId(id).setSpec(Specs.web()).build()))));
+            NOW, ChangeSets.create(Service.newBuilder().setId(id).setSpec(Specs.web()).build())));
   }
 
   private Version update(Version version) throws StatusException {
@@ -331,7 +328,7 @@ class ControlServiceTest {
   private void touchWeb() {
     var service = Objects.requireNonNull(store.state().serviceByName("web")).toBuilder();
     service.getSpecBuilder().putLabels("touched", "at " + service.getVersion().getIndex());
-    store.store.commit(ChangeSets.of(NOW, List.of(ChangeSets.update(service.build()))));
+    store.store.commit(ChangeSets.of(NOW, ChangeSets.update(service.build())));
   }
 
   private dev.skein.proto.v1.Object get(ObjectKind kind, String ref) throws StatusException {

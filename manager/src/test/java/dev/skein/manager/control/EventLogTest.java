@@ -308,7 +308,7 @@ class EventLogTest {
   }
 
   private void commit(Change... changes) {
-    store.commit(ChangeSets.of(NOW, List.of(changes)));
+    store.commit(ChangeSets.of(NOW, changes));
   }
 
   private List<Event> events(Change... changes) {

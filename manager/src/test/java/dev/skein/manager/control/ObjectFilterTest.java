@@ -61,19 +61,18 @@ class ObjectFilterTest {
     store.commit(
         ChangeSets.of(
             Instant.EPOCH,
-            List.of(
-                ChangeSets.create(labelled.build()),
-                ChangeSets.create(worker("n2", "beta")),
-                ChangeSets.create(web),
-                ChangeSets.create(agent),
-                ChangeSets.create(gone),
-                ChangeSets.create(task("t1", "s-web", 1, "n1", TaskState.TASK_STATE_RUNNING)),
-                ChangeSets.create(
-                    task("t2", "s-web", 2, "n2", TaskState.TASK_STATE_COMPLETE).toBuilder()
-                        .setSpecVersion(2)
-                        .setDesiredState(TaskState.TASK_STATE_SHUTDOWN)
-                        .build()),
-                ChangeSets.create(task("t3", "s-agent", 0, "n1", TaskState.TASK_STATE_RUNNING)))));
+            ChangeSets.create(labelled.build()),
+            ChangeSets.create(worker("n2", "beta")),
+            ChangeSets.create(web),
+            ChangeSets.create(agent),
+            ChangeSets.create(gone),
+            ChangeSets.create(task("t1", "s-web", 1, "n1", TaskState.TASK_STATE_RUNNING)),
+            ChangeSets.create(
+                task("t2", "s-web", 2, "n2", TaskState.TASK_STATE_COMPLETE).toBuilder()
+                    .setSpecVersion(2)
+                    .setDesiredState(TaskState.TASK_STATE_SHUTDOWN)
+                    .build()),
+            ChangeSets.create(task("t3", "s-agent", 0, "n1", TaskState.TASK_STATE_RUNNING))));
     return store.state();
   }
 
@@ -177,10 +176,9 @@ class ObjectFilterTest {
     store.commit(
         ChangeSets.of(
             Instant.EPOCH,
-            List.of(
-                ChangeSets.update(down.build()),
-                ChangeSets.create(task("t4", "s-web", 3, "gone", TaskState.TASK_STATE_RUNNING)),
-                ChangeSets.create(task("t5", "s-web", 4, "n2", TaskState.TASK_STATE_RUNNING)))));
+            ChangeSets.update(down.build()),
+            ChangeSets.create(task("t4", "s-web", 3, "gone", TaskState.TASK_STATE_RUNNING)),
+            ChangeSets.create(task("t5", "s-web", 4, "n2", TaskState.TASK_STATE_RUNNING))));
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();

@@ -1,5 +1,6 @@
 package dev.skein.manager.control;
 
+import static dev.skein.manager.plan.World.reservations;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -228,10 +229,7 @@ class ScaleAdmissionTest {
     world.cluster(2).nodes("a", "b", "c");
     for (var name : List.of("one", "two", "three")) {
       var spec = World.replicated(name, 1);
-      spec.getTaskTemplateBuilder()
-          .getResourcesBuilder()
-          .getReservationsBuilder()
-          .setMemoryBytes(1_500_000_000L);
+      reservations(spec).setMemoryBytes(1_500_000_000L);
       world.create(spec).work();
     }
     done(
@@ -260,10 +258,7 @@ class ScaleAdmissionTest {
   void consolidationKeepsAServiceOnTwoNodesAndWhatReservesNothingWhereItIs() {
     world.cluster(2).nodes("a", "b");
     var spec = World.replicated("web", 2);
-    spec.getTaskTemplateBuilder()
-        .getResourcesBuilder()
-        .getReservationsBuilder()
-        .setMemoryBytes(1_000_000L);
+    reservations(spec).setMemoryBytes(1_000_000L);
     world.create(spec).work();
     assertThat(proposal().getMovesList()).isEmpty();
     assertThat(proposal().getRemarksList())

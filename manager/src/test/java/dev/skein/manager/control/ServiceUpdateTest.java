@@ -137,9 +137,8 @@ class ServiceUpdateTest {
     store.commit(
         ChangeSets.of(
             NOW,
-            List.of(
-                ChangeSets.create(Specs.worker("n1", "Alpha")),
-                ChangeSets.create(Specs.worker("n2", "alpha")))));
+            ChangeSets.create(Specs.worker("n1", "Alpha")),
+            ChangeSets.create(Specs.worker("n2", "alpha"))));
     assertThat(Lookup.node(store.state(), "alpha").getId()).isEqualTo("n2");
     assertThat(Lookup.node(store.state(), "Alpha").getId()).isEqualTo("n1");
     assertThatThrownBy(() -> Lookup.node(store.state(), "ALPHA")).hasMessageContaining("ambiguous");

@@ -1,15 +1,13 @@
 package dev.skein.manager.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
-import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Endpoint;
-import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.MeshDrained;
 import dev.skein.proto.v1.Node;
@@ -21,10 +19,7 @@ import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskDesiredChange;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusReport;
@@ -93,14 +88,8 @@ final class DispatchWorld {
   }
 
   void node(String id, NodeState state) {
-    change(
-        create(
-            Object.newBuilder()
-                .setNode(
-                    Node.newBuilder()
-                        .setId(id)
-                        .setStatus(
-                            NodeStatus.newBuilder().setState(state).setAddr(addressOf(id))))));
+    var status = NodeStatus.newBuilder().setState(state).setAddr(addressOf(id));
+    change(create(Object.newBuilder().setNode(Node.newBuilder().setId(id).setStatus(status))));
   }
 
   /// Node n7 is at 10.0.0.7.
@@ -109,24 +98,12 @@ final class DispatchWorld {
   }
 
   void service(String id, PortConfig... ports) {
-    change(
-        create(
-            Object.newBuilder()
-                .setService(
-                    Service.newBuilder()
-                        .setId(id)
-                        .setSpecVersion(1)
-                        .setSpec(
-                            ServiceSpec.newBuilder()
-                                .setName(id)
-                                .setTaskTemplate(
-                                    TaskSpec.newBuilder()
-                                        .setRuntime("process")
-                                        .setContainerSpec(
-                                            ContainerSpec.newBuilder().addCommand("sleep")))
-                                .setEndpointSpec(
-                                    EndpointSpec.newBuilder().addAllPorts(List.of(ports))))
-                        .setEndpoint(Endpoint.newBuilder().addAllPorts(List.of(ports))))));
+    var service = Service.newBuilder().setId(id).setSpecVersion(1);
+    var template = service.getSpecBuilder().setName(id).getTaskTemplateBuilder();
+    template.setRuntime("process").getContainerSpecBuilder().addCommand("sleep");
+    service.getSpecBuilder().getEndpointSpecBuilder().addAllPorts(List.of(ports));
+    service.getEndpointBuilder().addAllPorts(List.of(ports));
+    change(create(Object.newBuilder().setService(service)));
   }
 
   static PortConfig ingress(int published) {
@@ -168,10 +145,7 @@ final class DispatchWorld {
   }
 
   void desire(String task, TaskState desired) {
-    change(
-        Change.newBuilder()
-            .setTaskDesired(
-                TaskDesiredChange.newBuilder().setTaskId(task).setDesiredState(desired)));
+    change(ChangeSets.desire(task, desired).toBuilder());
   }
 
   void remove(Kind<?> kind, String id) {
@@ -188,11 +162,7 @@ final class DispatchWorld {
   }
 
   Node nodeOf(String id) {
-    var node = store.state().node(id);
-    if (node == null) {
-      throw new AssertionError("no node " + id);
-    }
-    return node;
+    return requireNonNull(store.state().node(id), "no node " + id);
   }
 
   NodeState stateOf(String node) {
@@ -200,11 +170,7 @@ final class DispatchWorld {
   }
 
   TaskState observed(String id) {
-    var task = store.state().task(id);
-    if (task == null) {
-      throw new AssertionError("no task " + id);
-    }
-    return task.getStatus().getState();
+    return requireNonNull(store.state().task(id), "no task " + id).getStatus().getState();
   }
 
   // ---- The agents
@@ -362,20 +328,6 @@ final class DispatchWorld {
   /// Forgets what was sent so far.
   void forgetSent() {
     sent.values().forEach(List::clear);
-  }
-
-  List<AssignedTask> assignedTo(long session) {
-    return sentTo(session).stream()
-        .filter(DispatcherMessage::hasAssignments)
-        .flatMap(message -> message.getAssignments().getUpdatedList().stream())
-        .toList();
-  }
-
-  List<String> removedFrom(long session) {
-    return sentTo(session).stream()
-        .filter(DispatcherMessage::hasAssignments)
-        .flatMap(message -> message.getAssignments().getRemovedList().stream())
-        .toList();
   }
 
   List<String> drainedTo(long session) {

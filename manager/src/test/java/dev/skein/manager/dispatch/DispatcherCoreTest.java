@@ -838,10 +838,6 @@ final class DispatcherCoreTest {
   }
 
   private Status statusOf(long session) {
-    var status = world.ended.get(session);
-    if (status == null) {
-      throw new AssertionError("session " + session + " goes on");
-    }
-    return status;
+    return requireNonNull(world.ended.get(session), "session " + session + " goes on");
   }
 }

@@ -1,6 +1,8 @@
 package dev.skein.manager.explain;
 
 import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.reservations;
+import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -67,10 +69,7 @@ class ServiceExplanationTest {
     spec.getTaskTemplateBuilder()
         .getPlacementBuilder()
         .addConstraints("node.labels.zone in (east)");
-    spec.getTaskTemplateBuilder()
-        .getResourcesBuilder()
-        .getReservationsBuilder()
-        .setNanoCpus(2_500_000_000L);
+    reservations(spec).setNanoCpus(2_500_000_000L);
     world.create(spec).work();
 
     var explained = explain();
@@ -131,9 +130,7 @@ class ServiceExplanationTest {
   @Test
   void aJobIsOverWhenEachOfItsTasksHasCompletedOrFailedForGood() {
     var spec = job();
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
     world.nodes("a").create(spec);
     assertThat(explain().getSettled()).isFalse();
     assertThat(explain().getWantedTasks()).isEqualTo(3);
@@ -168,9 +165,7 @@ class ServiceExplanationTest {
   @Test
   void aRestartThatIsDelayedIsSaidToStartWhen() {
     var spec = replicated("web", 1);
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setMaxDelay(Times.proto(Duration.ofMinutes(5)));
+    restartPolicy(spec).setMaxDelay(Times.proto(Duration.ofMinutes(5)));
     world.nodes("a").create(spec).work();
     world.fail(world.slot("web", 1)).passWorking(Duration.ofSeconds(5));
     world.fail(world.slot("web", 1)).pass(Duration.ofSeconds(4));
@@ -183,9 +178,7 @@ class ServiceExplanationTest {
   @Test
   void aTaskThatIsNotReplacedIsSaidToStayAsItIs() {
     var spec = replicated("web", 1);
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
     world.nodes("a").create(spec).work();
     world.fail(world.slot("web", 1)).work();
     assertThat(explain().getSettled()).isTrue();

@@ -1,6 +1,7 @@
 package dev.skein.manager.loop;
 
 import static dev.skein.manager.plan.World.aNode;
+import static dev.skein.manager.plan.World.aService;
 import static dev.skein.manager.plan.World.replicated;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -16,7 +17,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
-import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ChangeSets;
@@ -39,13 +39,7 @@ class ControlCoreTest {
     for (var node = 0; node < nodes; node++) {
       changes.add(ChangeSets.create(aNode("node-" + node)));
     }
-    changes.add(
-        ChangeSets.create(
-            Service.newBuilder()
-                .setId("web")
-                .setSpec(replicated("web", replicas))
-                .setSpecVersion(1)
-                .build()));
+    changes.add(ChangeSets.create(aService(replicated("web", replicas))));
     return new InMemoryStore().commit(ChangeSets.of(NOW, changes));
   }
 
@@ -95,7 +89,7 @@ class ControlCoreTest {
   private static void scale(InMemoryStore store, String id, long replicas) {
     var scaled = requireNonNull(store.state().service(id)).toBuilder();
     scaled.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(replicas);
-    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.update(scaled.build()))));
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(scaled.build())));
   }
 
   @Test
@@ -136,7 +130,7 @@ class ControlCoreTest {
     var core = new ControlCore(Planners.create(new IdSource(new Random(1))), store.state());
     try (var watch = store.watch()) {
       settle(core, store, watch);
-      store.commit(ChangeSets.of(NOW, List.of(ChangeSets.create(aNode("late")))));
+      store.commit(ChangeSets.of(NOW, ChangeSets.create(aNode("late"))));
       scale(store, "web", 1);
       settle(core, store, watch);
       assertThat(store.state().tasks().values())
@@ -151,16 +145,7 @@ class ControlCoreTest {
     var core = new ControlCore(Planners.create(new IdSource(new Random(1))), store.state());
     try (var watch = store.watch()) {
       core.plan(NOW).forEach(store::commit);
-      store.commit(
-          ChangeSets.of(
-              NOW,
-              List.of(
-                  ChangeSets.create(
-                      Service.newBuilder()
-                          .setId("small")
-                          .setSpec(replicated("small", 5))
-                          .setSpecVersion(1)
-                          .build()))));
+      store.commit(ChangeSets.of(NOW, ChangeSets.create(aService(replicated("small", 5)))));
       observe(core, watch);
       core.plan(NOW).forEach(store::commit);
       assertThat(store.state().tasksOfService("small"))
@@ -178,11 +163,10 @@ class ControlCoreTest {
       store.commit(
           ChangeSets.of(
               NOW,
-              List.of(
-                  ChangeSets.create(
-                      aNode("full").toBuilder()
-                          .setStatus(NodeStatus.newBuilder().setState(NodeState.NODE_STATE_DOWN))
-                          .build()))));
+              ChangeSets.create(
+                  aNode("full").toBuilder()
+                      .setStatus(NodeStatus.newBuilder().setState(NodeState.NODE_STATE_DOWN))
+                      .build())));
       observe(core, watch);
       assertThat(settle(core, store, watch).stream().mapToInt(changes -> changes).sum())
           .isEqualTo(1);

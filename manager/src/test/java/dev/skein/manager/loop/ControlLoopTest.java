@@ -1,13 +1,15 @@
 package dev.skein.manager.loop;
 
 import static dev.skein.manager.plan.World.aNode;
+import static dev.skein.manager.plan.World.aService;
 import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.restartPolicy;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Planner;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -77,17 +79,7 @@ class ControlLoopTest {
   }
 
   private void create(long replicas) {
-    store.real.commit(
-        ChangeSets.of(
-            Instant.EPOCH,
-            List.of(
-                ChangeSets.create(aNode("a")),
-                ChangeSets.create(
-                    Service.newBuilder()
-                        .setId("web")
-                        .setSpec(replicated("web", replicas))
-                        .setSpecVersion(1)
-                        .build()))));
+    commit(ChangeSets.create(aNode("a")), ChangeSets.create(aService(replicated("web", replicas))));
   }
 
   private void await(Predicate<ClusterState> condition) throws InterruptedException {
@@ -116,7 +108,7 @@ class ControlLoopTest {
       var web = requireNonNull(store.state().service("web"));
       var scaled = web.toBuilder();
       scaled.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(5);
-      store.real.commit(ChangeSets.of(Instant.EPOCH, List.of(ChangeSets.update(scaled.build()))));
+      commit(ChangeSets.update(scaled.build()));
       await(assigned(5));
     }
     assertThat(bugs).isEmpty();
@@ -140,52 +132,28 @@ class ControlLoopTest {
     try (var loop = loop()) {
       loop.start();
       await(assigned(3));
-      create2();
+      commit(ChangeSets.create(aService(replicated("other", 1))));
       await(assigned(4));
     }
     assertThat(store.state().taskCountOfService("web")).isEqualTo(3);
   }
 
-  private void create2() {
-    store.real.commit(
-        ChangeSets.of(
-            Instant.EPOCH,
-            List.of(
-                ChangeSets.create(
-                    Service.newBuilder()
-                        .setId("other")
-                        .setSpec(replicated("other", 1))
-                        .setSpecVersion(1)
-                        .build()))));
+  private void commit(Change... changes) {
+    store.real.commit(ChangeSets.of(Instant.EPOCH, changes));
   }
 
   @Test
   void aReplacementStartsWhenItsDelayIsOverThoughNothingIsCommitted() throws Exception {
     var spec = replicated("web", 1);
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .getDelayBuilder()
-        .setNanos((int) Duration.ofMillis(50).toNanos());
-    store.real.commit(
-        ChangeSets.of(
-            Instant.EPOCH,
-            List.of(
-                ChangeSets.create(aNode("a")),
-                ChangeSets.create(
-                    Service.newBuilder().setId("web").setSpec(spec).setSpecVersion(1).build()))));
+    restartPolicy(spec).getDelayBuilder().setNanos((int) Duration.ofMillis(50).toNanos());
+    commit(ChangeSets.create(aNode("a")), ChangeSets.create(aService(spec)));
     try (var loop = loop()) {
       loop.start();
       await(assigned(1));
       var task = store.state().tasks().values().iterator().next();
-      store.real.commit(
-          ChangeSets.of(
-              Instant.EPOCH,
-              List.of(
-                  ChangeSets.status(
-                      task,
-                      task.getStatus().toBuilder()
-                          .setState(TaskState.TASK_STATE_FAILED)
-                          .build()))));
+      commit(
+          ChangeSets.status(
+              task, task.getStatus().toBuilder().setState(TaskState.TASK_STATE_FAILED).build()));
       await(
           state ->
               state.tasks().values().stream()

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.loop.ControlCore;
@@ -10,7 +11,6 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeDescription;
@@ -18,10 +18,10 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
-import dev.skein.proto.v1.OrchestrationConfig;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.ReplicatedMode;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
@@ -65,22 +65,15 @@ public final class World {
   }
 
   public void change(Change change) {
-    store.commit(ChangeSets.of(now, List.of(change)));
+    store.commit(ChangeSets.of(now, change));
   }
 
   // ---- What a user does
 
   public World cluster(long historyLimit) {
-    change(
-        ChangeSets.create(
-            Cluster.newBuilder()
-                .setId("cluster")
-                .setSpec(
-                    ClusterSpec.newBuilder()
-                        .setOrchestration(
-                            OrchestrationConfig.newBuilder()
-                                .setTaskHistoryRetentionLimit(historyLimit)))
-                .build()));
+    var cluster = Cluster.newBuilder().setId("cluster");
+    cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(historyLimit);
+    change(ChangeSets.create(cluster.build()));
     return this;
   }
 
@@ -161,8 +154,20 @@ public final class World {
                 .setReplicated(ReplicatedMode.newBuilder().setReplicas(replicas)));
   }
 
+  public static Service aService(ServiceSpec.Builder spec) {
+    return Service.newBuilder().setId(spec.getName()).setSpec(spec).setSpecVersion(1).build();
+  }
+
+  public static Resources.Builder reservations(ServiceSpec.Builder spec) {
+    return spec.getTaskTemplateBuilder().getResourcesBuilder().getReservationsBuilder();
+  }
+
+  public static RestartPolicy.Builder restartPolicy(ServiceSpec.Builder spec) {
+    return spec.getTaskTemplateBuilder().getRestartPolicyBuilder();
+  }
+
   public World create(ServiceSpec.Builder spec) {
-    var service = Service.newBuilder().setId(spec.getName()).setSpec(spec).setSpecVersion(1);
+    var service = aService(spec).toBuilder();
     if (Mode.of(spec.build()).isJob()) {
       Jobs.begin(service, now);
     }
@@ -171,12 +176,7 @@ public final class World {
   }
 
   public Service service(String name) {
-    var service = state().service(name);
-    assertThat(service).as("service " + name).isNotNull();
-    if (service == null) {
-      throw new AssertionError();
-    }
-    return service;
+    return requireNonNull(state().service(name), "no service " + name);
   }
 
   public World scale(String name, long replicas) {
@@ -380,11 +380,7 @@ public final class World {
   }
 
   public Task task(String id) {
-    var task = state().task(id);
-    if (task == null) {
-      throw new AssertionError("no task " + id);
-    }
-    return task;
+    return requireNonNull(state().task(id), "no task " + id);
   }
 
   private String describe() {

@@ -1,5 +1,6 @@
 package dev.skein.manager.rearrange;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.DisruptionBudget;
@@ -48,11 +49,7 @@ class RearrangePlannerTest {
   }
 
   private Cluster.Builder cluster() {
-    var cluster = world.state().cluster();
-    if (cluster == null) {
-      throw new AssertionError();
-    }
-    return cluster.toBuilder();
+    return requireNonNull(world.state().cluster()).toBuilder();
   }
 
   private Rearrangement rearrangement() {

@@ -1,5 +1,6 @@
 package dev.skein.manager.rearrange;
 
+import static dev.skein.manager.plan.World.reservations;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -88,15 +89,9 @@ class SpreadPlanTest {
   @Test
   void aNodeWithoutRoomGetsNothing() {
     var spec = World.replicated("web", 4);
-    spec.getTaskTemplateBuilder()
-        .getResourcesBuilder()
-        .getReservationsBuilder()
-        .setMemoryBytes(900_000_000L);
+    reservations(spec).setMemoryBytes(900_000_000L);
     var big = World.replicated("big", 1);
-    big.getTaskTemplateBuilder()
-        .getResourcesBuilder()
-        .getReservationsBuilder()
-        .setMemoryBytes(2_500_000_000L);
+    reservations(big).setMemoryBytes(2_500_000_000L);
     world.nodes("a", "b").create(spec).create(big);
     place("web", "a", 4).place("big", "b", 1);
     assertThat(after(moves("web"), "web")).containsExactly(Map.entry("a", 3), Map.entry("b", 1));

@@ -1,6 +1,7 @@
 package dev.skein.manager.schedule;
 
 import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.reservations;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -45,10 +46,7 @@ class StrategyTest {
 
   private static ServiceSpec.Builder gpus(String name, int replicas, int each) {
     var spec = replicated(name, replicas);
-    spec.getTaskTemplateBuilder()
-        .getResourcesBuilder()
-        .getReservationsBuilder()
-        .addGenericResources(discrete("gpu", each));
+    reservations(spec).addGenericResources(discrete("gpu", each));
     return spec;
   }
 

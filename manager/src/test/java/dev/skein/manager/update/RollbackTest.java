@@ -1,6 +1,7 @@
 package dev.skein.manager.update;
 
 import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -123,9 +124,7 @@ class RollbackTest {
   @Test
   void aFailedTaskThatIsNotRestartedIsForgottenWhenTheServiceGoesBack() {
     var spec = web(1, startFirst().setFailureAction(FailureAction.FAILURE_ACTION_PAUSE));
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
     world.nodes("a").create(spec).newArgs("web", "old").work();
     var before = ids(world.running("web"));
     world.newArgs("web", "bad").workExcept(task -> task.getSpecVersion() == 3);

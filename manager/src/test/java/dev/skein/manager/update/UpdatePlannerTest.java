@@ -1,6 +1,8 @@
 package dev.skein.manager.update;
 
 import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.reservations;
+import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -209,9 +211,7 @@ class UpdatePlannerTest {
   /// One new task beside the old one fails, and its policy does not let it be tried again.
   private void failOnceBesideTheOldOne(UpdateConfig.Builder config) {
     var spec = web(1, config.setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST));
-    spec.getTaskTemplateBuilder()
-        .getRestartPolicyBuilder()
-        .setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    restartPolicy(spec).setCondition(RestartCondition.RESTART_CONDITION_NONE);
     world.nodes("a", "b").create(spec).work().newArgs("web", "bad");
     world.workExcept(UpdatePlannerTest::isNew);
     world.fail(updated().getFirst()).passWorking(Duration.ofMinutes(1));
@@ -241,10 +241,7 @@ class UpdatePlannerTest {
     world.update(
         "web",
         spec -> {
-          spec.getTaskTemplateBuilder()
-              .getResourcesBuilder()
-              .getReservationsBuilder()
-              .setMemoryBytes(Long.MAX_VALUE / 4);
+          reservations(spec).setMemoryBytes(Long.MAX_VALUE / 4);
           return spec;
         });
     world.passWorking(Defaults.UPDATE_PROGRESS_DEADLINE.minusSeconds(1));

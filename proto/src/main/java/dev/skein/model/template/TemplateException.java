@@ -3,8 +3,6 @@ package dev.skein.model.template;
 /// A template is invalid or doesn't fit its value. The message marks the error in the template's
 /// line and may quote values: for a secret, show only [#line].
 public final class TemplateException extends RuntimeException {
-  private static final long serialVersionUID = 1L;
-
   private final int line;
 
   /// @param position the error's offset in `source`, from 0

@@ -50,8 +50,6 @@ public final class Doorman {
   private final Deque<Place> young = new ArrayDeque<>();
   private final Map<InetAddress, Boolean> members =
       new LinkedHashMap<>(16, 0.75f, true) {
-        private static final long serialVersionUID = 1L;
-
         @Override
         protected boolean removeEldestEntry(Map.Entry<InetAddress, Boolean> eldest) {
           return size() > MEMBER_ADDRESSES;

@@ -4,15 +4,12 @@ import org.jspecify.annotations.Nullable;
 
 /// A failed Raft operation.
 public abstract sealed class RaftException extends RuntimeException {
-  private static final long serialVersionUID = 1L;
-
   private RaftException(String message, @Nullable Throwable cause) {
     super(message, cause);
   }
 
   /// This member does not lead. Nothing was logged: asking the leader instead is safe.
   public static final class NotLeader extends RaftException {
-    private static final long serialVersionUID = 1L;
     private final @Nullable String leader;
 
     /// @param leader id of the member believed to lead, if any
@@ -33,7 +30,6 @@ public abstract sealed class RaftException extends RuntimeException {
 
   /// No outcome within the deadline, mostly for lack of a quorum.
   public static final class Unavailable extends RaftException {
-    private static final long serialVersionUID = 1L;
     private final boolean outcomeUnknown;
 
     /// @param outcomeUnknown whether the record may still be, or already is, committed
@@ -50,8 +46,6 @@ public abstract sealed class RaftException extends RuntimeException {
 
   /// The record is larger than [RaftLimits#RECORD_BYTES_MAX].
   public static final class TooLarge extends RaftException {
-    private static final long serialVersionUID = 1L;
-
     /// @param bytes the record's size
     public TooLarge(int bytes) {
       super(
@@ -62,8 +56,6 @@ public abstract sealed class RaftException extends RuntimeException {
 
   /// Too many proposals wait already. Nothing was logged.
   public static final class Overloaded extends RaftException {
-    private static final long serialVersionUID = 1L;
-
     /// @param message which limit was reached
     public Overloaded(String message) {
       super(message, null);
@@ -72,8 +64,6 @@ public abstract sealed class RaftException extends RuntimeException {
 
   /// The request is not possible in the current state.
   public static final class Refused extends RaftException {
-    private static final long serialVersionUID = 1L;
-
     /// @param message why, and what to do
     public Refused(String message, @Nullable Throwable cause) {
       super(message, cause);

@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
 /// Durable state that must not be served: damaged, incomplete, of another cluster or of a newer
 /// format. Names the file.
 public final class RaftStorageException extends IOException {
-  private static final long serialVersionUID = 1L;
   private final transient Path file;
 
   /// @param file the damaged file or directory

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.apache.ratis.util.FileUtils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -71,10 +72,10 @@ final class LostStateTest {
               "raft-meta.conf OLDER_COPY");
 
       copy(intact, data);
-      wipe(data.resolve("m1"));
+      FileUtils.deleteFully(data.resolve("m1"));
       copy(before.resolve("m1"), data.resolve("m1"));
       assertThat(starts(cluster, member, data.resolve("m1"))).as("an older directory").isFalse();
-      wipe(data.resolve("m1"));
+      FileUtils.deleteFully(data.resolve("m1"));
       assertThat(starts(cluster, member, data.resolve("m1"))).as("no directory").isFalse();
       copy(intact, data);
       Files.write(data.resolve("m1.mark"), new byte[0]);
@@ -169,19 +170,11 @@ final class LostStateTest {
 
   private static void copy(Path from, Path to) throws IOException {
     if (Files.exists(to)) {
-      wipe(to);
+      FileUtils.deleteFully(to);
     }
     try (Stream<Path> all = Files.walk(from)) {
       for (Path each : all.toList()) {
         Files.copy(each, to.resolve(from.relativize(each).toString()));
-      }
-    }
-  }
-
-  private static void wipe(Path directory) throws IOException {
-    try (Stream<Path> all = Files.walk(directory)) {
-      for (Path file : all.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
       }
     }
   }

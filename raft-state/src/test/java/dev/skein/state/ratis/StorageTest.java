@@ -10,12 +10,12 @@ import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.apache.ratis.util.FileUtils;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -167,7 +167,7 @@ final class StorageTest {
           Files.writeString(half.resolve("snapshot.9_999"), "half of it");
         }
         if (left.size() == 2) {
-          wipe(group.resolve(left.getLast()));
+          FileUtils.deleteFully(group.resolve(left.getLast()));
           Files.move(snapshots, group.resolve(left.getLast()));
         }
         Member back = cluster.start(member, List.of());
@@ -217,7 +217,7 @@ final class StorageTest {
     assertThat(RaftNode.hasState(directory)).isFalse();
     RaftMember member = writeAndStop(1);
     assertThat(RaftNode.hasState(directory)).isTrue();
-    wipe(directory.resolve("raft"));
+    FileUtils.deleteFully(directory.resolve("raft"));
     assertThat(RaftNode.hasState(directory)).isFalse();
     // A started member that never heard of others has not voted, and may continue.
     try (TestCluster cluster = new TestCluster(root.resolve("joining"), "c1")) {
@@ -255,14 +255,6 @@ final class StorageTest {
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining(file.toString())
           .hasMessageContaining("is damaged");
-    }
-  }
-
-  private static void wipe(Path directory) throws IOException {
-    try (Stream<Path> all = Files.walk(directory)) {
-      for (Path file : all.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
-      }
     }
   }
 

@@ -4,9 +4,7 @@ import java.io.Serial;
 
 /// This node can't run the task as specified. The message is for the user.
 public final class RuntimeRejection extends Exception {
-  @Serial private static final long serialVersionUID = 1L;
-
-  /// Makes a rejection with this reason.
+  @Serial /// Makes a rejection with this reason.
   public RuntimeRejection(String message) {
     super(message);
   }

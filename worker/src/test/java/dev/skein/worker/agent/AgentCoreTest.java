@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_FAILED;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_REJECTED;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
@@ -88,11 +89,7 @@ final class AgentCoreTest {
   }
 
   private TaskState stateOf(String id) {
-    var task = core.tasks().get(id);
-    if (task == null) {
-      throw new AssertionError("no task " + id);
-    }
-    return task.state();
+    return requireNonNull(core.tasks().get(id), "no task " + id).state();
   }
 
   private void acknowledgeAll() {

@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
@@ -7,15 +8,14 @@ import dev.skein.manager.auth.Caller;
 import dev.skein.manager.dispatch.DispatcherService;
 import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.stats.ClusterStats;
+import dev.skein.model.Times;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.ContainerSpec;
-import dev.skein.proto.v1.DispatcherConfig;
 import dev.skein.proto.v1.Endpoint;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.ManagerStatus;
@@ -30,7 +30,6 @@ import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskDesiredChange;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -39,17 +38,13 @@ import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kind;
 import dev.skein.worker.runtime.TaskRuntime;
-import io.grpc.CallOptions;
 import io.grpc.Channel;
-import io.grpc.ClientCall;
 import io.grpc.ClientInterceptor;
 import io.grpc.ClientInterceptors;
 import io.grpc.Context;
 import io.grpc.Contexts;
-import io.grpc.ForwardingClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
 import io.grpc.Server;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
@@ -57,6 +52,7 @@ import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -98,21 +94,10 @@ final class Lab implements AutoCloseable {
 
   /// @param heartbeat the heartbeat's period; a busy machine may miss three that are short
   Lab(java.time.Duration heartbeat) {
-    change(
-        create(
-            Object.newBuilder()
-                .setCluster(
-                    Cluster.newBuilder()
-                        .setId("cluster")
-                        .setSpec(
-                            ClusterSpec.newBuilder()
-                                .setName("default")
-                                .setDispatcher(
-                                    DispatcherConfig.newBuilder()
-                                        .setHeartbeatPeriod(
-                                            Duration.newBuilder()
-                                                .setSeconds(heartbeat.toSeconds())
-                                                .setNanos(heartbeat.toNanosPart())))))));
+    var cluster = Cluster.newBuilder().setId("cluster");
+    var spec = cluster.getSpecBuilder().setName("default");
+    spec.getDispatcherBuilder().setHeartbeatPeriod(Times.proto(heartbeat));
+    change(create(Object.newBuilder().setCluster(cluster)));
   }
 
   /// One manager of the lab.
@@ -186,11 +171,7 @@ final class Lab implements AutoCloseable {
   }
 
   private TestManager manager0(String id) {
-    var manager = managers.get(id);
-    if (manager == null) {
-      throw new AssertionError("no manager " + id);
-    }
-    return manager;
+    return requireNonNull(managers.get(id), "no manager " + id);
   }
 
   /// One worker of the lab.
@@ -255,7 +236,7 @@ final class Lab implements AutoCloseable {
       var channel =
           channels.computeIfAbsent(
               address, each -> InProcessChannelBuilder.forName(each).executor(calls).build());
-      return ClientInterceptors.intercept(channel, new SaysCaller(id));
+      return ClientInterceptors.intercept(channel, saysCaller(id));
     }
 
     /// The observed state of a task here, or null.
@@ -318,7 +299,7 @@ final class Lab implements AutoCloseable {
   Channel channel(String manager, String asNode) {
     var channel = InProcessChannelBuilder.forName(name + manager).executor(calls).build();
     channels.add(channel);
-    return ClientInterceptors.intercept(channel, new SaysCaller(asNode));
+    return ClientInterceptors.intercept(channel, saysCaller(asNode));
   }
 
   // ---- The cluster's state
@@ -372,10 +353,7 @@ final class Lab implements AutoCloseable {
   }
 
   void desire(String taskId, TaskState desired) {
-    change(
-        Change.newBuilder()
-            .setTaskDesired(
-                TaskDesiredChange.newBuilder().setTaskId(taskId).setDesiredState(desired)));
+    change(ChangeSets.desire(taskId, desired).toBuilder());
   }
 
   void remove(Kind<?> kind, String id) {
@@ -395,19 +373,11 @@ final class Lab implements AutoCloseable {
   }
 
   Task taskOf(String id) {
-    var task = store.state().task(id);
-    if (task == null) {
-      throw new AssertionError("no task " + id);
-    }
-    return task;
+    return requireNonNull(store.state().task(id), "no task " + id);
   }
 
   Node nodeOf(String id) {
-    var node = store.state().node(id);
-    if (node == null) {
-      throw new AssertionError("no node " + id);
-    }
-    return node;
+    return requireNonNull(store.state().node(id), "no node " + id);
   }
 
   /// The state of a task as the managers know it.
@@ -460,18 +430,10 @@ final class Lab implements AutoCloseable {
     }
   }
 
-  private record SaysCaller(String node) implements ClientInterceptor {
-    @Override
-    public <Q, R> ClientCall<Q, R> interceptCall(
-        MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
-      return new ForwardingClientCall.SimpleForwardingClientCall<>(next.newCall(method, options)) {
-        @Override
-        public void start(Listener<R> responses, Metadata headers) {
-          headers.put(NODE, node);
-          super.start(responses, headers);
-        }
-      };
-    }
+  private static ClientInterceptor saysCaller(String node) {
+    var headers = new Metadata();
+    headers.put(NODE, node);
+    return MetadataUtils.newAttachHeadersInterceptor(headers);
   }
 
   /// Gives tasks ports that nobody listens on.

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -37,16 +37,11 @@ final class ProberTest {
   private long passes;
   private final Prober prober = new Prober("127.0.0.1", _ -> Optional.empty(), () -> now += passes);
   private Duration.Builder timeout = Duration.newBuilder().setSeconds(30);
-  private ServerSocket server;
+  @AutoClose private ServerSocket server;
 
   @BeforeEach
   void listen() throws IOException {
     server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
-  }
-
-  @AfterEach
-  void close() throws IOException {
-    server.close();
   }
 
   /// Answers every connection so and keeps it open.

@@ -28,7 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -38,17 +38,12 @@ final class SessionTest {
 
   private static final AgentHello HELLO = AgentHello.newBuilder().setAddr("127.0.0.1").build();
 
-  private final Lab lab = new Lab();
+  @AutoClose private final Lab lab = new Lab();
 
   @BeforeEach
   void oneManagerLeads() throws Exception {
     lab.manager("m1");
     lab.lead("m1");
-  }
-
-  @AfterEach
-  void close() {
-    lab.close();
   }
 
   private static SimulatedRuntime runtimeOf(Lab.Worker worker) {

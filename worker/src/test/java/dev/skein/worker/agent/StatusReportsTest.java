@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.TaskState;
@@ -21,11 +22,7 @@ final class StatusReportsTest {
   }
 
   private TaskStatusReport next(Instant now) {
-    var report = reports.next(now);
-    if (report == null) {
-      throw new AssertionError("nothing to report");
-    }
-    return report;
+    return requireNonNull(reports.next(now), "nothing to report");
   }
 
   private static List<String> tasks(TaskStatusReport report) {

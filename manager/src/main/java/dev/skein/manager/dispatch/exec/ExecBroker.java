@@ -71,7 +71,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
     try {
       invite(request.getId(), open(request, (ServerCallStreamObserver<ExecOutput>) client));
     } catch (Rejection e) {
-      client.onError(e.asStatus());
+      client.onError(e);
     } catch (StatusException e) {
       client.onError(e);
     }

@@ -277,9 +277,7 @@ public final class Linux {
 
   /// A system call that returned an error.
   public static final class CallFailed extends IOException {
-    @Serial private static final long serialVersionUID = 1L;
-
-    private final int errno;
+    @Serial private final int errno;
 
     CallFailed(String what, int errno) {
       super(what + " failed with errno " + errno);

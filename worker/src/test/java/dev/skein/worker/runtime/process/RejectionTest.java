@@ -11,23 +11,18 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// What cannot run is refused with a reason before anything is made.
 class RejectionTest {
 
-  private RuntimeLab lab;
+  @AutoClose private RuntimeLab lab;
 
   @BeforeEach
   void open() throws Exception {
     lab = new RuntimeLab(false);
-  }
-
-  @AfterEach
-  void close() throws Exception {
-    lab.close();
   }
 
   private void assertRejected(TaskSpec spec, String... reasons) {

@@ -1,11 +1,9 @@
 package dev.skein.api;
 
-import java.io.Serial;
-
 /// An error answer: an HTTP status and a message for the user. The message names the problem, the
 /// offending value and the remedy, and holds no secrets.
 public final class ApiException extends RuntimeException {
-  @Serial private final int httpStatus;
+  private final int httpStatus;
   private final String message;
 
   /// @param httpStatus 400-599

@@ -39,12 +39,8 @@ public record ApiLimits(
   public ApiLimits {
     if (maxBodyBytes < 1 || maxBodiesBytes < maxBodyBytes || maxConnections < 1) {
       throw new IllegalArgumentException(
-          "limits must be positive, and all bodies' at least one body's: "
-              + maxBodyBytes
-              + ", "
-              + maxBodiesBytes
-              + ", "
-              + maxConnections);
+          "limits must be positive, and all bodies' at least one body's: %s, %s, %s"
+              .formatted(maxBodyBytes, maxBodiesBytes, maxConnections));
     }
     for (var timeout : new Duration[] {callTimeout, requestTimeout, idleTimeout, writeTimeout}) {
       if (!timeout.isPositive()) {

@@ -382,11 +382,8 @@ class AnswersTest {
       })
   void runtimeAndImageMustAgree(String container, String runtime, String words) throws Exception {
     var body =
-        "{\"Name\":\"a\",\"TaskTemplate\":{\"Runtime\":\""
-            + runtime
-            + "\",\"ContainerSpec\":"
-            + container.replace('\'', '"')
-            + "}}";
+        "{\"Name\":\"a\",\"TaskTemplate\":{\"Runtime\":\"%s\",\"ContainerSpec\":%s}}"
+            .formatted(runtime, container.replace('\'', '"'));
     var answer = client.request("POST", "/services/create", body);
     assertThat(answer.status()).isEqualTo(400);
     assertThat(answer.message()).contains(words);

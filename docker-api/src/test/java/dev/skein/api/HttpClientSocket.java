@@ -60,23 +60,14 @@ final class HttpClientSocket implements AutoCloseable {
   }
 
   void send(String text) throws IOException {
-    send(text.getBytes(UTF_8));
-  }
-
-  void send(byte[] bytes) throws IOException {
-    out.write(bytes);
+    out.write(text.getBytes(UTF_8));
     out.flush();
   }
 
   void sendRequest(String method, String uri, String body) throws IOException {
     send(
-        method
-            + " "
-            + uri
-            + " HTTP/1.1\r\nHost: skein\r\nUser-Agent: skein\r\nContent-Length: "
-            + body.getBytes(UTF_8).length
-            + "\r\n\r\n"
-            + body);
+        "%s %s HTTP/1.1\r\nHost: skein\r\nUser-Agent: skein\r\nContent-Length: %s\r\n\r\n%s"
+            .formatted(method, uri, body.getBytes(UTF_8).length, body));
   }
 
   Answer request(String method, String uri, String body) throws IOException {

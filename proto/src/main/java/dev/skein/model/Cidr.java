@@ -30,11 +30,8 @@ public record Cidr(InetAddress network, int prefixLength) {
     var address = NumericAddress.parse(text.substring(0, slash));
     if (address.isEmpty()) {
       throw new IllegalArgumentException(
-          "invalid CIDR address \""
-              + text
-              + "\": \""
-              + text.substring(0, slash)
-              + "\" is no address");
+          "invalid CIDR address \"%s\": \"%s\" is no address"
+              .formatted(text, text.substring(0, slash)));
     }
     try {
       return new Cidr(address.get(), Integer.parseInt(text.substring(slash + 1)));

@@ -40,11 +40,6 @@ public final class PersistentMap<V> {
     return tree.get(key) != null;
   }
 
-  /// The map's own instance of an equal key, or null; lets all holders of a key share one String.
-  @Nullable String keyOf(String key) {
-    return tree.keyOf(key);
-  }
-
   /// A map in which `key` holds `value`; this one is unchanged.
   public PersistentMap<V> with(String key, V value) {
     var editor = edit();

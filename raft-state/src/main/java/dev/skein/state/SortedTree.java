@@ -52,13 +52,6 @@ final class SortedTree<K, V> {
     return find(root, height, key, order);
   }
 
-  /// The tree's own instance of a key equal to `key`, or null.
-  @Nullable K keyOf(K key) {
-    var node = leafOf(root, height, key, order);
-    var i = search(node, key, order);
-    return i < 0 ? null : node.key(i);
-  }
-
   Editor<K, V> edit() {
     return new Editor<>(this);
   }

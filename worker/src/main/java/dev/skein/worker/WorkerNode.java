@@ -267,17 +267,6 @@ public final class WorkerNode implements AutoCloseable {
     return description.build();
   }
 
-  /// Whether this node has a session with a manager now.
-  public boolean isConnected() {
-    var present = present();
-    return present != null && present.isConnected();
-  }
-
-  /// The currently known addresses of the managers, the leader first.
-  public CompletableFuture<List<String>> managers() {
-    return agent.thenCompose(Agent::managers);
-  }
-
   /// The node's tasks by id; empty until they are taken over.
   public Map<String, WorkerTask> tasks() {
     var present = present();

@@ -36,6 +36,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 
 /// A leader's state and its planners, on one thread. The simulated workers act at once; the clock
@@ -202,11 +203,7 @@ final class PlannedCluster {
   }
 
   private Task task(int number) {
-    var task = state.task(taskIds.get(index(number)));
-    if (task == null) {
-      throw new IllegalStateException("task " + number + " is gone");
-    }
-    return task;
+    return Objects.requireNonNull(state.task(taskIds.get(index(number))), "the task is gone");
   }
 
   private Change status(Task task, TaskState to, String message) {

@@ -62,9 +62,7 @@ final class ExerciseCommands {
               var listing =
                   new Listing("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
                       .field("Name", "EXERCISE")
-                      .field("Cluster", "CLUSTER")
-                      .field("Best", "BEST")
-                      .field("Title", "TITLE");
+                      .fields("Cluster", "Best", "Title");
               for (var exercise : Exercises.all()) {
                 var best =
                     scores.stream()
@@ -194,11 +192,7 @@ final class ExerciseCommands {
             (context, arguments) -> {
               var listing =
                   new Listing("{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
-                      .field("Exercise", "EXERCISE")
-                      .field("Points", "POINTS")
-                      .field("Parts", "PARTS")
-                      .field("Seed", "SEED")
-                      .field("At", "AT");
+                      .fields("Exercise", "Points", "Parts", "Seed", "At");
               for (var scored : new Attempt(Labs.directory(context)).scores()) {
                 var row = new JsonObject();
                 row.addProperty("Exercise", scored.exercise());

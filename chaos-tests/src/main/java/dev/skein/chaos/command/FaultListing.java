@@ -28,8 +28,7 @@ final class FaultListing {
                       .field("Name", "FAULT")
                       .field("Supported", "HERE")
                       .field("Summary", "WHAT HAPPENS")
-                      .field("Lasting", "LASTING")
-                      .field("Missing", "MISSING");
+                      .fields("Lasting", "Missing");
               for (var fault : Catalogue.all()) {
                 var missing = lab.flatMap(fault::unsupported);
                 var row = new JsonObject();

@@ -280,11 +280,10 @@ final class RunCommands {
     var listing =
         new Listing("{{.ID}}\t{{.Outcome}}\t{{.WriteGap}}\t{{.Recovered}}\t{{.Title}}", "ID")
             .field("ID", "RUN")
-            .field("Outcome", "OUTCOME")
+            .fields("Outcome")
             .field("WriteGap", "WRITE GAP")
             .field("Recovered", "WELL AGAIN")
-            .field("Seed", "SEED")
-            .field("Title", "TITLE");
+            .fields("Seed", "Title");
     for (var id : store.ids()) {
       var run = store.read(id);
       var row = new JsonObject();

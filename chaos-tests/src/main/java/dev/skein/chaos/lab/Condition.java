@@ -22,13 +22,6 @@ public record Condition(String name, Check check) {
     Optional<String> missing(Cluster cluster) throws IOException;
   }
 
-  /// A leader answers.
-  public static Condition led() {
-    return new Condition(
-        "a leader answers",
-        cluster -> cluster.findLeader().isPresent() ? Optional.empty() : Optional.of("no leader"));
-  }
-
   /// All nodes of the cluster are ready, and its managers are reachable.
   public static Condition ready() {
     return new Condition("all nodes are ready", Condition::unready);

@@ -170,12 +170,6 @@ public final class LabNode implements Machine {
     node.signalAll("STOP");
   }
 
-  /// Resumes a frozen node.
-  public void resume() throws IOException {
-    lab.note("resume " + name());
-    node.signalAll("CONT");
-  }
-
   /// An action on a node.
   @FunctionalInterface
   public interface Intervention {

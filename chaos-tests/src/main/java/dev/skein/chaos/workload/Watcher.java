@@ -46,10 +46,6 @@ final class Watcher {
     this.told = told;
   }
 
-  String name() {
-    return manager.name();
-  }
-
   /// All events before this index were received; some of this index may be missing.
   long position() {
     return position;

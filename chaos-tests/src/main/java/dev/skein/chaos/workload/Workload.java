@@ -34,7 +34,6 @@ public final class Workload implements AutoCloseable {
   private final Thread samplerThread;
   private final AtomicLong acknowledged = new AtomicLong();
   private final AtomicLong changes = new AtomicLong();
-  private final AtomicLong unknown = new AtomicLong();
   private final AtomicLong lastChangeNanos;
   private final AtomicLong longestGapNanos = new AtomicLong();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
@@ -106,8 +105,6 @@ public final class Workload implements AutoCloseable {
     history.add(operation);
     if (operation.outcome() == Outcome.DONE) {
       acknowledged.incrementAndGet();
-    } else if (operation.isPossibleChange()) {
-      unknown.incrementAndGet();
     }
     if (operation.isAcknowledgedChange()) {
       changes.incrementAndGet();
@@ -124,11 +121,6 @@ public final class Workload implements AutoCloseable {
   /// Acknowledged changes so far.
   public long acknowledgedChanges() {
     return changes.get();
-  }
-
-  /// Changes of unknown outcome so far.
-  public long unknown() {
-    return unknown.get();
   }
 
   /// The longest time without an acknowledged change since the last call, including the current

@@ -11,7 +11,15 @@ public final class Await {
 
   private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(50).toNanos();
 
+  /// The usual time limit: enough for a cluster on a busy machine.
+  public static final Duration SOON = Duration.ofMinutes(2);
+
   private Await() {}
+
+  /// Repeats `step` until it passes, within [#SOON].
+  public static void soon(String what, Step step) throws Exception {
+    until(what, SOON, step);
+  }
 
   /// Repeats `step` until it throws no [AssertionError] and no [IOException].
   ///

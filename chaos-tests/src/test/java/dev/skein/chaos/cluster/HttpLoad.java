@@ -1,5 +1,7 @@
 package dev.skein.chaos.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.skein.chaos.lab.HttpConnection;
 import java.io.IOException;
 import java.time.Duration;
@@ -85,16 +87,7 @@ public final class HttpLoad implements AutoCloseable {
     Await.until(
         more + " more requests are answered",
         within,
-        () -> {
-          if (answered.get() < goal) {
-            throw new AssertionError(answered.get() + " of " + goal + "; failed: " + failures);
-          }
-        });
-  }
-
-  /// The number of answered requests.
-  public long answered() {
-    return answered.get();
+        () -> assertThat(answered.get()).as("failed: %s", failures).isGreaterThanOrEqualTo(goal));
   }
 
   /// The failed requests, each with its time, node and error.

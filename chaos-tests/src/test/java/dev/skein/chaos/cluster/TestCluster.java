@@ -3,7 +3,6 @@ package dev.skein.chaos.cluster;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
@@ -118,7 +117,7 @@ public final class TestCluster
   private void start() throws Exception {
     if (containers) {
       assumeTrue(System.getProperty("user.name").equals("root"), "containerd is for root");
-      sandbox = Sandbox.create(requireRoot().resolve("sandbox"));
+      sandbox = Sandbox.create(directory().resolve("sandbox"));
     }
     add("m", managers);
     add("w", workers);
@@ -150,7 +149,7 @@ public final class TestCluster
   }
 
   private TestNode newNode(String name) throws IOException {
-    var node = new TestNode(name, addressOf(all.size() + 1), requireRoot().resolve(name));
+    var node = new TestNode(name, addressOf(all.size() + 1), directory().resolve(name));
     all.add(node);
     if (sandbox != null) {
       sandbox.add(name, List.of()).forEach(node::useVariable);
@@ -165,14 +164,7 @@ public final class TestCluster
 
   /// The directory with all nodes' directories.
   Path directory() {
-    return requireRoot();
-  }
-
-  private Path requireRoot() {
-    if (root == null) {
-      throw new IllegalStateException("the cluster was not started");
-    }
-    return root;
+    return Objects.requireNonNull(root, "the cluster was not started");
   }
 
   private String addressOf(int host) throws IOException {
@@ -222,17 +214,8 @@ public final class TestCluster
   ///
   /// @param options for `swarm join`
   public Outcome joinWith(TestNode node, TestNode manager, String token, String... options) {
-    var words =
-        new ArrayList<>(
-            List.of(
-                "swarm",
-                "join",
-                "--token",
-                token,
-                "--advertise-addr",
-                node.rpc(),
-                "--listen-addr",
-                node.rpc()));
+    var words = new ArrayList<>(List.of("swarm", "join", "--token", token));
+    words.addAll(List.of("--advertise-addr", node.rpc(), "--listen-addr", node.rpc()));
     words.addAll(Arrays.asList(options));
     words.add(manager.rpc());
     return node.cli().run(words.toArray(String[]::new));
@@ -259,10 +242,7 @@ public final class TestCluster
         () -> {
           var manager = anyManager();
           var listed =
-              manager.cli().run("node", "ls", "--format", "{{.Status}} {{.ManagerStatus}}");
-          if (listed.code() != 0) {
-            throw new AssertionError(listed.toString());
-          }
+              manager.cli().run("node", "ls", "--format", "{{.Status}} {{.ManagerStatus}}").ok();
           var lines = listed.lines();
           var up = lines.stream().filter(line -> line.startsWith("Ready")).count();
           var reachable =
@@ -279,8 +259,7 @@ public final class TestCluster
   private TestNode anyManager() throws IOException {
     for (var node : running()) {
       try {
-        var swarm = node.get("/info").getAsJsonObject("Swarm");
-        if (swarm.get("ControlAvailable").getAsBoolean()) {
+        if (isManager(node)) {
           return node;
         }
       } catch (UnreachableException | ApiException e) {
@@ -321,11 +300,7 @@ public final class TestCluster
   }
 
   private static boolean isManager(TestNode node) throws IOException {
-    return swarm(node).get("ControlAvailable").getAsBoolean();
-  }
-
-  private static JsonObject swarm(TestNode node) throws IOException {
-    return node.get("/info").getAsJsonObject("Swarm");
+    return node.get("/info").getAsJsonObject("Swarm").get("ControlAvailable").getAsBoolean();
   }
 
   @Override
@@ -339,7 +314,7 @@ public final class TestCluster
 
   /// Prints the ends of the daemons' logs, and keeps the whole logs in the build's directory.
   private void printLogs() {
-    var kept = Path.of("target", "failed", requireRoot().getFileName().toString());
+    var kept = Path.of("target", "failed", directory().getFileName().toString());
     for (var node : all) {
       System.err.println("--- " + node.name() + "\n" + node.logTail());
       try {
@@ -368,7 +343,7 @@ public final class TestCluster
         node.remove();
       }
     } finally {
-      Sandbox.remove(requireRoot().resolve("sandbox"));
+      Sandbox.remove(directory().resolve("sandbox"));
     }
   }
 
@@ -384,7 +359,7 @@ public final class TestCluster
 
   @Override
   public void afterAll(ExtensionContext context) throws Exception {
-    var directory = requireRoot();
+    var directory = directory();
     removeNodes();
     Await.until("nothing is left behind", READY, () -> Leftovers.requireNone(directory));
     Files.delete(directory);

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -168,10 +169,7 @@ public final class TestNode {
   }
 
   private Process running() {
-    if (process == null) {
-      throw new IllegalStateException(name() + " was not started");
-    }
-    return process;
+    return Objects.requireNonNull(process, name() + " was not started");
   }
 
   /// Kills the daemon; its tasks continue.

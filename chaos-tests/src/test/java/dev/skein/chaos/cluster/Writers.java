@@ -1,5 +1,7 @@
 package dev.skein.chaos.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
 import java.time.Duration;
@@ -75,22 +77,13 @@ public final class Writers implements AutoCloseable {
     return next;
   }
 
-  /// The number of acknowledged writes so far.
-  public int total() {
-    return total.get();
-  }
-
   /// Waits until `count` more writes are acknowledged.
   public void awaitMore(int count, Duration within) throws Exception {
     var goal = total.get() + count;
     Await.until(
         count + " more writes are acknowledged",
         within,
-        () -> {
-          if (total.get() < goal) {
-            throw new AssertionError("only " + (total.get() - goal + count));
-          }
-        });
+        () -> assertThat(total).hasValueGreaterThanOrEqualTo(goal));
   }
 
   /// The longest time between two acknowledgements so far. Resets it.
@@ -133,9 +126,7 @@ public final class Writers implements AutoCloseable {
         lost.add("%s: acknowledged %d, kept %d".formatted(write.getKey(), write.getValue(), kept));
       }
     }
-    if (!lost.isEmpty()) {
-      throw new AssertionError("by " + manager.name() + ": " + lost);
-    }
+    assertThat(lost).as("lost by %s", manager.name()).isEmpty();
   }
 
   /// Removes the writers' services.

@@ -11,13 +11,11 @@ import dev.skein.model.Networks;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
-import dev.skein.proto.v1.OrchestrationConfig;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
 import dev.skein.state.ChangeSets;
@@ -110,17 +108,10 @@ public final class SimulatedCluster {
   /// @throws Violation if something happens that must not
   public long run() {
     elect();
-    propose(
-        ChangeSets.create(
-            Cluster.newBuilder()
-                .setId("cluster")
-                .setFeatureLevel(Features.PROGRAM)
-                .setSpec(
-                    ClusterSpec.newBuilder()
-                        .setOrchestration(
-                            OrchestrationConfig.newBuilder()
-                                .setTaskHistoryRetentionLimit(chance.below(6))))
-                .build()));
+    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
+    orchestration.setTaskHistoryRetentionLimit(chance.below(6));
+    propose(ChangeSets.create(founded.build()));
     var initial = chance.between(3, 5);
     for (var node = 0; node < initial; node++) {
       join();

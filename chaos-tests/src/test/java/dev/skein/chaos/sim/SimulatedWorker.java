@@ -80,10 +80,6 @@ final class SimulatedWorker {
     return id;
   }
 
-  NodeDescription description() {
-    return description;
-  }
-
   boolean isUp() {
     return agent != null;
   }
@@ -108,11 +104,6 @@ final class SimulatedWorker {
   /// its report may be committed later.
   boolean wasHealthy(String task) {
     return healthy.contains(task);
-  }
-
-  /// Tasks that the agent still knows, for messages.
-  Set<String> known() {
-    return agent == null ? Set.of() : Set.copyOf(agent.tasks().keySet());
   }
 
   // ---- Faults

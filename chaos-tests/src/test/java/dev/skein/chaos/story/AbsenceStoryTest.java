@@ -23,7 +23,6 @@ final class AbsenceStoryTest {
 
   private static final String SERVICE = "absent";
   private static final String AWAY = "+400d";
-  private static final Duration SOON = Duration.ofMinutes(2);
 
   private static String workerToken = "";
 
@@ -53,15 +52,12 @@ final class AbsenceStoryTest {
     }
 
     CLUSTER.awaitReady(4, 3);
-    Await.until(
-        "four replicas run",
-        SOON,
-        () -> assertThat(Tasks.running(CLUSTER.leader(), SERVICE)).hasSize(4));
+    Await.soon(
+        "four replicas run", () -> assertThat(Tasks.running(CLUSTER.leader(), SERVICE)).hasSize(4));
     var now = Instant.now().plus(Duration.ofDays(399));
     for (var node : CLUSTER.nodes()) {
-      Await.until(
+      Await.soon(
           node.name() + " has a certificate of the leader's on its disk",
-          SOON,
           () ->
               assertThat(
                       new IdentityStore(node.data().resolve("identity.pem"))
@@ -69,9 +65,8 @@ final class AbsenceStoryTest {
                           .orElseThrow()
                           .objection(now.plus(Duration.ofDays(2))))
                   .isNull());
-      Await.until(
+      Await.soon(
           node.name() + " has no complaint",
-          SOON,
           () ->
               assertThat(node.get("/info").getAsJsonObject("Swarm").get("Error").getAsString())
                   .isEmpty());
@@ -97,9 +92,8 @@ final class AbsenceStoryTest {
     follower.terminate();
     follower.setClock("+4000d");
     follower.start();
-    Await.until(
+    Await.soon(
         follower.name() + " says that something is wrong with the time",
-        SOON,
         () -> assertThat(follower.logTail()).contains("the time here is"));
 
     follower.setClock(AWAY);

@@ -86,9 +86,8 @@ final class CrashStoryTest {
 
   /// Each slot has one running task, and no other task has a live process.
   private void requireEachTaskRunsOnce(int count) throws Exception {
-    Await.until(
+    Await.soon(
         "each of the " + count + " tasks runs once",
-        SOON,
         () -> {
           var running = Tasks.awaitRunning(m1, SERVICE, count);
           assertThat(running).extracting(Tasks::slot).doesNotHaveDuplicates();
@@ -131,9 +130,8 @@ final class CrashStoryTest {
     var id = w1.id();
     assertThat(Tasks.running(m1, SERVICE)).anyMatch(task -> task.node().equals(id));
     w1.killAll();
-    Await.until(
+    Await.soon(
         "all tasks run elsewhere",
-        SOON,
         () -> {
           var running = Tasks.running(m1, SERVICE);
           assertThat(running).hasSize(10);
@@ -152,9 +150,8 @@ final class CrashStoryTest {
     assertThat(Tasks.running(m1, SERVICE)).anyMatch(task -> task.node().equals(id));
     w2.pause();
     try {
-      Await.until(
+      Await.soon(
           "all tasks run elsewhere",
-          SOON,
           () -> {
             var running = Tasks.running(m1, SERVICE);
             assertThat(running).hasSize(10);
@@ -180,9 +177,8 @@ final class CrashStoryTest {
       try (var readers = Executors.newVirtualThreadPerTaskExecutor()) {
         frozen.pause();
         try {
-          Await.until(
+          Await.soon(
               "another manager leads and takes a change",
-              SOON,
               () -> other.cli().ok("node", "update", "--label-add", label, worker));
           for (var i = 0; i < 20; i++) {
             reads.add(readers.submit(() -> labels(frozen, worker)));
@@ -230,15 +226,13 @@ final class CrashStoryTest {
       writers.removeServices(late);
     }
     // Its API answers earlier, because it forwards requests to the leader.
-    Await.until(
+    Await.soon(
         "it was sent a snapshot",
-        SOON,
         () ->
             assertThat(Files.readAllLines(late.log()).stream().skip(logged))
                 .anyMatch(line -> line.contains("took over the leader's snapshot")));
-    Await.until(
+    Await.soon(
         "both show the same",
-        SOON,
         () ->
             assertThat(late.cli().ok("service", "ls"))
                 .isEqualTo(others.getFirst().cli().ok("service", "ls")));
@@ -291,9 +285,8 @@ final class CrashStoryTest {
     assertThat(said).contains("Swarm initialized");
     CLUSTER.awaitReady(3, 1);
     assertThat(m1.cli().ok("service", "ls", "--format", "{{.Name}}")).isEqualTo(SERVICE);
-    Await.until(
+    Await.soon(
         "all tasks run on the three nodes that are left",
-        SOON,
         () -> assertThat(Tasks.running(m1, SERVICE)).hasSize(10));
     var token = m1.cli().ok("swarm", "join-token", "-q", "manager");
     for (var name : List.of("m2", "m3")) {
@@ -309,8 +302,7 @@ final class CrashStoryTest {
     CLUSTER.awaitReady(5, 3);
     requireEachTaskRunsOnce(10);
     m1.cli().ok("service", "rm", SERVICE);
-    Await.until(
-        "all processes end", SOON, () -> assertThat(Tasks.alive(CLUSTER, SERVICE)).isEmpty());
+    Await.soon("all processes end", () -> assertThat(Tasks.alive(CLUSTER, SERVICE)).isEmpty());
   }
 
   private Set<String> formerIds(String name) {

@@ -128,7 +128,7 @@ class DeadmanStoryTest extends LabStory {
     run.environment().put("SKEIN_NO_BUILD", "1");
     var process = run.start();
     try {
-      Await.until(fault + " is in force", SOON, holds);
+      Await.soon(fault + " is in force", holds);
     } finally {
       process.destroyForcibly().waitFor();
     }

@@ -10,7 +10,6 @@ import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.nio.file.Files;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.MethodOrderer;
@@ -24,8 +23,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 final class DockerStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(2);
-
-  private static final Duration SOON = Duration.ofMinutes(2);
 
   private final TestNode n1 = CLUSTER.node("n1");
   private final TestNode n2 = CLUSTER.node("n2");
@@ -98,14 +95,12 @@ final class DockerStoryTest {
         .contains("web.1 Running Running", "web.2 Running Running");
     assertThat(docker.ok("node", "ps", "n2", "--format", "{{.Name}}")).startsWith("web.");
     for (var node : CLUSTER.nodes()) {
-      Await.until(
+      Await.soon(
           node.name() + " answers",
-          SOON,
           () -> assertThat(Http.whoami(node.address(), 8080).get("Service")).isEqualTo("web"));
     }
-    Await.until(
+    Await.soon(
         "the log is there",
-        SOON,
         () -> assertThat(docker.ok("service", "logs", "web")).contains("whoami listens at"));
     n1.cli().ok("service", "update", "--max-unavailable", "1", "web");
     assertThat(docker.ok("service", "scale", "web=3")).contains("web scaled to 3");
@@ -123,15 +118,14 @@ final class DockerStoryTest {
         .contains("name conflicts with an existing object");
     Tasks.awaitRunning(n1, "web", 3);
     docker.ok("service", "rm", "web");
-    Await.until("its processes end", SOON, () -> assertThat(Tasks.alive(CLUSTER, "web")).isEmpty());
+    Await.soon("its processes end", () -> assertThat(Tasks.alive(CLUSTER, "web")).isEmpty());
   }
 
   @Test
   @Order(5)
   void eventsTellWhatHappened() throws Exception {
-    Await.until(
+    Await.soon(
         "the service is gone for good",
-        SOON,
         () ->
             assertThat(events("type=service")).contains("create web", "update web", "remove web"));
   }
@@ -169,9 +163,8 @@ final class DockerStoryTest {
     assertThat(states("everywhere"))
         .hasSize(2)
         .allMatch(line -> line.endsWith("Complete Complete"));
-    Await.until(
+    Await.soon(
         "the second in which the job was created is over",
-        SOON,
         () -> assertThat(events("label=team=numbers")).contains("create sums"));
     assertThat(events("label=team=numbers")).doesNotContain("everywhere");
     docker.ok("service", "rm", "sums", "everywhere");
@@ -207,9 +200,8 @@ final class DockerStoryTest {
     assertThat(update.out() + update.err()).contains("rolled back", "not well");
     assertThat(docker.ok("service", "inspect", "checked", "--format", "{{.UpdateStatus.State}}"))
         .startsWith("rollback_");
-    Await.until(
+    Await.soon(
         "the failed task tells what its check said",
-        SOON,
         () ->
             assertThat(
                     docker.ok("service", "ps", "checked", "--no-trunc", "--format", "{{.Error}}"))
@@ -232,9 +224,8 @@ final class DockerStoryTest {
   @Order(9)
   void theSwarmIsLeft() throws Exception {
     new Docker(n2).ok("swarm", "leave");
-    Await.until(
+    Await.soon(
         "n2 is down",
-        SOON,
         () ->
             assertThat(docker.ok("node", "ls", "--format", "{{.Hostname}} {{.Status}}"))
                 .contains("n2 Down"));

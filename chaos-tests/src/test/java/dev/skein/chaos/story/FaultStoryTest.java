@@ -61,9 +61,8 @@ class FaultStoryTest extends LabStory {
     var acknowledged = new ArrayList<String>();
     var fault = inject("disk.sync-fail", leader, Map.of());
     try {
-      Await.until(
+      Await.soon(
           "the daemon has ended",
-          SOON,
           () -> {
             write("asked-" + acknowledged.size(), acknowledged);
             assertThat(leader.isRunning()).isFalse();
@@ -93,9 +92,8 @@ class FaultStoryTest extends LabStory {
     write("before-it-was-full", acknowledged);
     var fault = inject("disk.full", leader, Map.of());
     try {
-      Await.until(
+      Await.soon(
           "the daemon has ended",
-          SOON,
           () -> {
             write("full-" + acknowledged.size(), acknowledged);
             assertThat(leader.isRunning()).isFalse();
@@ -129,9 +127,8 @@ class FaultStoryTest extends LabStory {
     }
     var before = Files.size(manager.log());
     away.end();
-    Await.until(
+    Await.soon(
         "it was sent a snapshot",
-        SOON,
         () -> assertThat(manager.logFrom(before)).as(manager.name()).contains(TOOK_OVER));
     // The leader sends later entries only once it knows that the manager has the snapshot.
     makeEntries(2);
@@ -193,9 +190,8 @@ class FaultStoryTest extends LabStory {
   private static void moreOf(String service) throws Exception {
     var seen = new HashSet<>(ids(service));
     var before = seen.size();
-    Await.until(
+    Await.soon(
         service + " restarts",
-        SOON,
         () -> {
           seen.addAll(ids(service));
           assertThat(seen.size()).isGreaterThan(before + 5);
@@ -210,7 +206,7 @@ class FaultStoryTest extends LabStory {
     var jumps = inject("clock.jump", leader, Map.of("by", "1h"));
     try {
       for (var shown : List.of("+1h", "-1h", "+0s", "+1h")) {
-        Await.until(shown, SOON, () -> assertThat(clock).hasContent(shown));
+        Await.soon(shown, () -> assertThat(clock).hasContent(shown));
       }
       lab.await(Condition.converged("jumped"), SOON);
     } finally {

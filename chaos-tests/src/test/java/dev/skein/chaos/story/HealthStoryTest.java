@@ -10,7 +10,6 @@ import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.TreeSet;
 import org.junit.jupiter.api.MethodOrderer;
@@ -25,7 +24,6 @@ final class HealthStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1);
 
-  private static final Duration SOON = Duration.ofMinutes(2);
   private static final int WEB = 8080;
 
   private final TestNode m1 = CLUSTER.node("m1");
@@ -44,16 +42,14 @@ final class HealthStoryTest {
               --unhealthy-for 15s
             """,
             WEB + ":80"));
-    Await.until(
+    Await.soon(
         "the explanation says what the probes hear",
-        SOON,
         () ->
             assertThat(cli.ok("service", "explain", "web"))
                 .contains("is not as desired: 0 of 2", "is not healthy yet", "status 503"));
     var slots = new TreeSet<String>();
-    Await.until(
+    Await.soon(
         "both replicas answer",
-        SOON,
         () -> {
           slots.add(slotOfAHealthyAnswer());
           assertThat(slots).containsExactly("1", "2");
@@ -86,9 +82,8 @@ final class HealthStoryTest {
   private void makeOneSickAndAwaitItsReplacement() throws Exception {
     var before = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     Http.get(m1.address(), WEB, "/sick");
-    Await.until(
+    Await.soon(
         "one of them has failed for its health",
-        SOON,
         () ->
             assertThat(Tasks.of(m1, "web"))
                 .filteredOn(task -> before.contains(task.id()))
@@ -99,9 +94,8 @@ final class HealthStoryTest {
                             && task.error().contains("status 503: sick")));
     var after = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     assertThat(after).isNotEqualTo(before).containsAnyElementsOf(before);
-    Await.until(
+    Await.soon(
         "the sick one's process is gone",
-        SOON,
         () -> assertThat(new TreeSet<>(Tasks.alive(CLUSTER, "web"))).isEqualTo(after));
   }
 
@@ -119,7 +113,7 @@ final class HealthStoryTest {
       node.awaitAnswer();
     }
     assertThat(Tasks.ids(Tasks.awaitRunning(m1, "web", 2))).isEqualTo(before);
-    Await.until("the service answers", SOON, this::slotOfAHealthyAnswer);
+    Await.soon("the service answers", this::slotOfAHealthyAnswer);
     makeOneSickAndAwaitItsReplacement();
   }
 
@@ -134,9 +128,8 @@ final class HealthStoryTest {
             """,
             "test \"$COLOUR\" = green-1 && touch probed",
             "while [ ! -e probed ]; do sleep 0.1; done; echo seen; exec sleep 100000"));
-    Await.until(
+    Await.soon(
         "the task sees what the probe did",
-        SOON,
         () -> assertThat(cli.ok("service", "logs", "colours")).contains("seen"));
     cli.ok(
         words(
@@ -146,16 +139,13 @@ final class HealthStoryTest {
               --health-timeout 300ms --health-retries 2 --restart-delay 100ms
               --restart-backoff 1h -- sh -c 'exec sleep 100000'
             """));
-    Await.until(
+    Await.soon(
         "it fails again and again, after longer and longer pauses",
-        SOON,
         () ->
             assertThat(cli.ok("service", "explain", "hangs"))
                 .contains("restarts in a row", "took longer than 300 ms: waiting"));
     cli.ok("service", "rm", "hangs");
-    Await.until(
-        "no probe is left",
-        SOON,
-        () -> assertThat(Tasks.alive(CLUSTER, "hangs")).isEqualTo(List.of()));
+    Await.soon(
+        "no probe is left", () -> assertThat(Tasks.alive(CLUSTER, "hangs")).isEqualTo(List.of()));
   }
 }

@@ -12,7 +12,6 @@ import dev.skein.node.DaemonProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -141,15 +140,13 @@ class HostChaosStoryTest {
     run.environment().put("SKEIN_DEV_ROOT", top.resolve("dev").toString());
     run.environment().put("SKEIN_NO_BUILD", "1");
     var process = run.start();
-    Await.until(
-        "the worker is paused", Duration.ofMinutes(2), () -> assertThat(isPaused("w1")).isTrue());
+    Await.soon("the worker is paused", () -> assertThat(isPaused("w1")).isTrue());
     process.destroyForcibly().waitFor();
     assertThat(skein("chaos", "status").ok().text()).contains("pause", "w1");
     assertThat(skein("chaos", "run", experiment("kill.yaml", EXPERIMENT)).failed().err())
         .contains("stop --all");
     assertThat(skein("chaos", "stop", "--all").ok().text()).contains("removed");
-    Await.until(
-        "the worker goes on", Duration.ofMinutes(2), () -> assertThat(isPaused("w1")).isFalse());
+    Await.soon("the worker goes on", () -> assertThat(isPaused("w1")).isFalse());
     assertThat(skein("service", "ls", "--format", "{{.Name}}").ok().text())
         .isEqualTo("chaos-service-1");
   }

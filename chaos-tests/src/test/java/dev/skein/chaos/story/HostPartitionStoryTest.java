@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -75,10 +74,7 @@ class HostPartitionStoryTest {
                       failed[0] = e;
                     }
                   });
-      Await.until(
-          "the worker is cut off",
-          Duration.ofMinutes(2),
-          () -> assertThat(tables(worker)).contains("skein_fault"));
+      Await.soon("the worker is cut off", () -> assertThat(tables(worker)).contains("skein_fault"));
       running.join();
       assertThat(failed[0]).isNull();
       assertThat(run[0].ok().text())

@@ -60,9 +60,8 @@ final class KeptConnectionStoryTest {
       load.awaitMore(1000, SOON);
       var before = Tasks.alive(CLUSTER, "web");
       step.run();
-      Await.until(
+      Await.soon(
           "what ended has ended, and something did",
-          SOON,
           () -> {
             var wanted = Tasks.ids(Tasks.running(CLUSTER.leader(), "web"));
             assertThat(wanted).containsAll(Tasks.alive(CLUSTER, "web"));
@@ -108,9 +107,8 @@ final class KeptConnectionStoryTest {
         () -> {
           cli().ok("service", "rm", "other");
           cli().ok("service", "scale", "web=2");
-          Await.until(
+          Await.soon(
               "the other service's processes end",
-              SOON,
               () -> assertThat(Tasks.alive(CLUSTER, "other")).isEmpty());
         });
   }
@@ -129,8 +127,7 @@ final class KeptConnectionStoryTest {
       cli().ok("node", "update", "--availability", "drain", "w1");
       leader.kill();
       leader.start();
-      Await.until(
-          "w1 is empty", SOON, () -> assertThat(CLUSTER.node("w1").taskProcesses()).isEmpty());
+      Await.soon("w1 is empty", () -> assertThat(CLUSTER.node("w1").taskProcesses()).isEmpty());
       running(REPLICAS);
       load.awaitMore(1000, SOON);
       assertThat(load.failures()).isEmpty();

@@ -93,7 +93,7 @@ abstract class LabStory {
   }
 
   static void awaitNear(LabNode node) throws Exception {
-    Await.until(node + " is near", SOON, () -> assertThat(connecting(node)).isLessThan(FAR));
+    Await.soon(node + " is near", () -> assertThat(connecting(node)).isLessThan(FAR));
   }
 
   static void create(String name, String command, String restartPolicy) throws IOException {
@@ -132,9 +132,8 @@ abstract class LabStory {
   }
 
   static void awaitSameState(LabNode manager) throws Exception {
-    Await.until(
+    Await.soon(
         manager + " has all that the leader has",
-        SOON,
         () -> assertThat(state(manager)).isEqualTo(state(lab.leader(SOON))));
   }
 

@@ -11,7 +11,6 @@ import dev.skein.chaos.cluster.TestCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -32,7 +31,6 @@ final class LeaderChangeStoryTest {
   /// Has one line for each job task that began.
   @TempDir static Path directory;
 
-  private static final Duration SOON = Duration.ofMinutes(2);
   private static final int IDLE_PORT = 8095;
   private static final int REPLICAS = 6;
 
@@ -116,10 +114,8 @@ final class LeaderChangeStoryTest {
         .contains("1 of 3 replicas run the new version");
     assertThat(cli().fails("service", "update", "paused", "--", "sh", "-c", "exit 7"))
         .contains("service update paused");
-    Await.until(
-        "nobody uses the idle service",
-        SOON,
-        () -> assertThat(Tasks.alive(CLUSTER, "idle")).isEmpty());
+    Await.soon(
+        "nobody uses the idle service", () -> assertThat(Tasks.alive(CLUSTER, "idle")).isEmpty());
   }
 
   @Test
@@ -128,9 +124,8 @@ final class LeaderChangeStoryTest {
     var before = running("web", REPLICAS);
     cli().ok("service", "update", "--detach", "--update-delay", "500ms", "--force", "web");
     var heir = CLUSTER.follower().name();
-    Await.until(
+    Await.soon(
         heir + " leads",
-        SOON,
         () -> {
           // A follower that is not ready yet does not take over.
           var _ = cli().run("node", "lead", heir);
@@ -140,9 +135,8 @@ final class LeaderChangeStoryTest {
   }
 
   private void awaitUpdated(Set<String> before) throws Exception {
-    Await.until(
+    Await.soon(
         "the update completes, and has replaced all",
-        SOON,
         () -> {
           assertThat(updateState("web")).isEqualTo("completed");
           assertThat(running("web", REPLICAS)).doesNotContainAnyElementsOf(before);
@@ -159,8 +153,7 @@ final class LeaderChangeStoryTest {
     var killed = CLUSTER.leader();
     killed.kill();
     awaitUpdated(before);
-    Await.until(
-        "w2 is empty", SOON, () -> assertThat(CLUSTER.node("w2").taskProcesses()).isEmpty());
+    Await.soon("w2 is empty", () -> assertThat(CLUSTER.node("w2").taskProcesses()).isEmpty());
     assertThat(Tasks.awaitRunning(CLUSTER.leader(), "web", REPLICAS))
         .noneMatch(task -> task.node().equals(w2));
     cli().ok("node", "update", "--availability", "active", "w2");
@@ -174,9 +167,8 @@ final class LeaderChangeStoryTest {
     assertThat(Tasks.alive(CLUSTER, "idle")).isEmpty();
     // On a slow machine, the replica may start too late for the first request, or be gone again
     // before the second command.
-    Await.until(
+    Await.soon(
         "a request is answered",
-        SOON,
         () -> {
           assertThat(Http.whoami(CLUSTER.node("w1").address(), IDLE_PORT)).containsKey("Task");
           assertThat(cli().ok("service", "autoscale", "idle"))
@@ -206,9 +198,8 @@ final class LeaderChangeStoryTest {
     for (var job : List.of("forbid", "allow")) {
       var runs = (int) iteration(job);
       assertThat(runs).isGreaterThan(3);
-      Await.until(
+      Await.soon(
           "each run of " + job + " has begun",
-          SOON,
           () -> assertThat(begun(job)).hasSizeGreaterThanOrEqualTo(runs));
       assertThat(begun(job)).hasSize(runs).doesNotHaveDuplicates();
     }

@@ -14,7 +14,6 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -27,8 +26,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 final class MembershipStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(5);
-
-  private static final Duration SOON = Duration.ofMinutes(2);
 
   private final TestNode n1 = CLUSTER.node("n1");
   private final TestNode n2 = CLUSTER.node("n2");
@@ -140,9 +137,8 @@ final class MembershipStoryTest {
     n5.cli().ok("swarm", "leave");
     assertThat(CLUSTER.joinWith(n5, n1, former).failed().err()).contains("token");
     CLUSTER.joinWith(n5, n1, present).ok();
-    Await.until(
+    Await.soon(
         "the former n5 is down",
-        SOON,
         () ->
             assertThat(n1.cli().ok("node", "ls", "--format", "{{.Hostname}} {{.Status}}"))
                 .contains("n5 Down", "n5 Ready"));
@@ -169,15 +165,12 @@ final class MembershipStoryTest {
     assertThat(n1.cli().ok("node", "promote", "n4"))
         .isEqualTo("Node n4 promoted to a manager in the swarm.");
     CLUSTER.awaitReady(5, 4);
-    Await.until(
-        "n4 answers as a manager",
-        SOON,
-        () -> assertThat(n4.cli().ok("node", "ls")).contains("n1"));
+    Await.soon(
+        "n4 answers as a manager", () -> assertThat(n4.cli().ok("node", "ls")).contains("n1"));
     assertThat(n4.cli().ok("node", "demote", "n4")).isEqualTo("Manager n4 demoted in the swarm.");
     CLUSTER.awaitReady(5, 3);
-    Await.until(
+    Await.soon(
         "n4 says that it is no manager",
-        SOON,
         () -> assertThat(n4.cli().fails("node", "ls")).contains("not a swarm manager"));
   }
 
@@ -203,9 +196,8 @@ final class MembershipStoryTest {
   }
 
   private static void awaitCertificate(Path identity, NodeRole role) throws Exception {
-    Await.until(
+    Await.soon(
         "the certificate is of " + role,
-        SOON,
         () ->
             assertThat(new IdentityStore(identity).load().orElseThrow().subject().role())
                 .isEqualTo(role));
@@ -245,9 +237,8 @@ final class MembershipStoryTest {
     var follower = CLUSTER.follower();
     follower.kill();
     var leader = CLUSTER.leader();
-    Await.until(
+    Await.soon(
         follower.name() + " is seen as unreachable",
-        SOON,
         () ->
             assertThat(
                     leader.cli().ok("node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}"))
@@ -271,9 +262,8 @@ final class MembershipStoryTest {
     assertThat(leaving.cli().ok("info", "--format", "{{.Swarm.LocalNodeState}}"))
         .isEqualTo("inactive");
     var leader = CLUSTER.leader();
-    Await.until(
+    Await.soon(
         "the node that left is down",
-        SOON,
         () ->
             assertThat(leader.cli().ok("node", "ls", "--format", "{{.Hostname}} {{.Status}}"))
                 .contains(leaving.name() + " Down"));
@@ -290,9 +280,8 @@ final class MembershipStoryTest {
     assertThat(leader.cli().fails("node", "rm", leader.name())).contains("manager");
     leader.cli().ok("node", "rm", "--force", "n5");
     assertThat(leader.cli().ok("node", "ls", "--format", "{{.Hostname}}")).doesNotContain("n5");
-    Await.until(
+    Await.soon(
         "n5 hears of it",
-        SOON,
         () ->
             assertThat(
                     n5.cli().ok("info", "--format", "{{.Swarm.LocalNodeState}} {{.Swarm.Error}}"))

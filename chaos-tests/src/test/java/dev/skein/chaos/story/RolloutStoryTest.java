@@ -59,9 +59,8 @@ final class RolloutStoryTest {
       assertThat(updateState()).isEqualTo("completed");
       assertThat(running()).doesNotContainAnyElementsOf(before);
       // The old tasks end only now, after their last connections.
-      Await.until(
+      Await.soon(
           "the old processes end",
-          SOON,
           () -> assertThat(Tasks.alive(CLUSTER, "web")).doesNotContainAnyElementsOf(before));
       load.awaitMore(100, SOON);
       assertThat(load.failures()).isEmpty();
@@ -75,16 +74,13 @@ final class RolloutStoryTest {
     try (var load = HttpLoad.start(CLIENTS, CLUSTER.nodes(), WEB)) {
       load.awaitMore(100, SOON);
       cli.ok("node", "update", "--availability", "drain", "--drain-deadline", "5m", "w1");
-      Await.until(
+      Await.soon(
           "w1 has no task",
-          SOON,
           () ->
               assertThat(Tasks.awaitRunning(m1, "web", REPLICAS))
                   .noneMatch(task -> task.node().equals(w1)));
-      Await.until(
-          "its processes end",
-          SOON,
-          () -> assertThat(CLUSTER.node("w1").taskProcesses()).isEmpty());
+      Await.soon(
+          "its processes end", () -> assertThat(CLUSTER.node("w1").taskProcesses()).isEmpty());
       load.awaitMore(100, SOON);
       assertThat(load.failures()).isEmpty();
     }
@@ -221,9 +217,8 @@ final class RolloutStoryTest {
   }
 
   private void awaitIteration(long least) throws Exception {
-    Await.until(
+    Await.soon(
         "iteration " + least + " of ticks",
-        SOON,
         () -> assertThat(iteration()).isGreaterThanOrEqualTo(least));
   }
 }

@@ -42,9 +42,8 @@ final class ScaleStoryTest {
   @Order(1)
   void whatTasksAndNodesUseIsShown() throws Exception {
     cli.ok(words("service create --name web --publish ? --process -- skein whoami", WEB + ":80"));
-    Await.until(
+    Await.soon(
         "the task and its node were measured",
-        SOON,
         () -> {
           assertThat(cli.ok("service", "stats", "web", "--format", "{{.Name}} {{.CPUPerc}}"))
               .matches("web\\.1\\S* [0-9.]+%");
@@ -73,7 +72,7 @@ final class ScaleStoryTest {
                 "GET /slow?ms=60000 HTTP/1.1\r\nHost: web\r\n\r\n"
                     .getBytes(java.nio.charset.StandardCharsets.US_ASCII));
       }
-      Await.until("three replicas run", SOON, () -> assertThat(replicas()).isEqualTo("3/3"));
+      Await.soon("three replicas run", () -> assertThat(replicas()).isEqualTo("3/3"));
       assertThat(cli.ok("service", "autoscale", "web"))
           .contains("1 to 3 tasks, 4 open connections each")
           .contains("connections open, 4 wanted for each replica");
@@ -84,20 +83,19 @@ final class ScaleStoryTest {
         client.close();
       }
     }
-    Await.until("one replica is left", SOON, () -> assertThat(replicas()).isEqualTo("1/1"));
+    Await.soon("one replica is left", () -> assertThat(replicas()).isEqualTo("1/1"));
   }
 
   @Test
   @Order(3)
   void theFirstRequestToAServiceThatWentToZeroIsAnswered() throws Exception {
     cli.ok("service", "autoscale", "--min", "0", "--scale-down-delay", "2s", "web");
-    Await.until("no replica is left", SOON, () -> assertThat(replicas()).isEqualTo("0/0"));
-    Await.until("its process ends", SOON, () -> assertThat(Tasks.alive(CLUSTER, "web")).isEmpty());
+    Await.soon("no replica is left", () -> assertThat(replicas()).isEqualTo("0/0"));
+    Await.soon("its process ends", () -> assertThat(Tasks.alive(CLUSTER, "web")).isEmpty());
     // On a slow machine, the replica may start too late for the first request, or be gone again
     // before the second command.
-    Await.until(
+    Await.soon(
         "a request is answered",
-        SOON,
         () -> {
           assertThat(Http.whoami(CLUSTER.node("w2").address(), WEB)).containsKey("Task");
           assertThat(cli.ok("service", "autoscale", "web"))
@@ -112,12 +110,12 @@ final class ScaleStoryTest {
     cli.ok(words("service autoscale --max 3 --target-cpu 10% --scale-down-delay 3s web"));
     Tasks.awaitRunning(m1, "web", 1);
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB, "/cpu?ms=100")) {
-      Await.until("three replicas run", SOON, () -> assertThat(replicas()).isEqualTo("3/3"));
+      Await.soon("three replicas run", () -> assertThat(replicas()).isEqualTo("3/3"));
       assertThat(load.failures()).isEmpty();
     }
     assertThat(cli.ok("service", "autoscale", "web"))
         .contains("1 to 3 tasks, 10% of CPU each", "% of CPU each, 10% wanted");
-    Await.until("one replica is left", SOON, () -> assertThat(replicas()).isEqualTo("1/1"));
+    Await.soon("one replica is left", () -> assertThat(replicas()).isEqualTo("1/1"));
   }
 
   @Test
@@ -125,14 +123,14 @@ final class ScaleStoryTest {
   void aServiceFollowsTheRateOfItsConnectionsUpAndDown() throws Exception {
     cli.ok("service", "autoscale", "--target-rps", "2", "web");
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB)) {
-      Await.until("three replicas run", SOON, () -> assertThat(replicas()).isEqualTo("3/3"));
+      Await.soon("three replicas run", () -> assertThat(replicas()).isEqualTo("3/3"));
       assertThat(load.failures()).isEmpty();
     }
     assertThat(cli.ok("service", "autoscale", "web"))
         .contains("1 to 3 tasks, 2 connections per second each");
     assertThat(cli.fails("service", "update", "--replicas", "2", "web"))
         .contains("service web is scaled by itself between 1 and 3 replicas");
-    Await.until("one replica is left", SOON, () -> assertThat(replicas()).isEqualTo("1/1"));
+    Await.soon("one replica is left", () -> assertThat(replicas()).isEqualTo("1/1"));
     cli.ok("service", "autoscale", "--off", "web");
   }
 
@@ -151,8 +149,7 @@ final class ScaleStoryTest {
     try (var load = HttpLoad.keeping(2, CLUSTER.nodes(), WEB)) {
       load.awaitMore(100, SOON);
       assertThat(cli.ok("service", "rebalance", "web")).contains("1 of 1 replicas moved");
-      Await.until(
-          "the old task has gone", SOON, () -> assertThat(Tasks.alive(CLUSTER, "web")).hasSize(4));
+      Await.soon("the old task has gone", () -> assertThat(Tasks.alive(CLUSTER, "web")).hasSize(4));
       load.awaitMore(100, SOON);
       assertThat(load.failures()).isEmpty();
     }
@@ -169,9 +166,8 @@ final class ScaleStoryTest {
 
     cli.ok("service", "update", "--update-parallelism", "0", "--reserve-memory", "16m", "web");
     // First the update is watched for its monitor time.
-    Await.until(
+    Await.soon(
         "a node could be emptied",
-        SOON,
         () ->
             assertThat(cli.ok("swarm", "consolidate", "--dry-run")).containsOnlyOnce("emptied: "));
     var shown = cli.ok("swarm", "consolidate", "--dry-run");
@@ -182,10 +178,8 @@ final class ScaleStoryTest {
       load.awaitMore(100, SOON);
       assertThat(cli.ok("swarm", "consolidate", "--apply")).contains("replicas moved");
       Tasks.awaitRunning(m1, "web", 4);
-      Await.until(
-          "the old tasks have gone",
-          SOON,
-          () -> assertThat(Tasks.alive(CLUSTER, "web")).hasSize(4));
+      Await.soon(
+          "the old tasks have gone", () -> assertThat(Tasks.alive(CLUSTER, "web")).hasSize(4));
       assertThat(load.failures()).isEmpty();
     }
     assertThat(tasksOn(emptied)).isZero();
@@ -207,15 +201,13 @@ final class ScaleStoryTest {
     var returning = CLUSTER.node("w2");
     var id = returning.id();
     returning.killAll();
-    Await.until(
+    Await.soon(
         "it is down",
-        SOON,
         () ->
             assertThat(cli.ok("node", "ls", "--filter", "name=w2", "--format", "{{.Status}}"))
                 .isEqualTo("Down"));
-    Await.until(
+    Await.soon(
         "all replicas run elsewhere",
-        SOON,
         () ->
             assertThat(Tasks.awaitRunning(m1, "web", 4)).noneMatch(task -> task.node().equals(id)));
 
@@ -225,9 +217,8 @@ final class ScaleStoryTest {
       joining.start();
       var token = cli.ok("swarm", "join-token", "-q", "worker");
       CLUSTER.joinWith(joining, m1, token, "--ephemeral", "--ephemeral-after", "2s").ok();
-      Await.until(
+      Await.soon(
           "each node has a replica",
-          SOON,
           () ->
               assertThat(Tasks.running(m1, "web"))
                   .extracting(Tasks::node)
@@ -244,9 +235,8 @@ final class ScaleStoryTest {
     cli.ok("node", "update", "--ephemeral", "--ephemeral-after", "2s", "w2");
     CLUSTER.node("w2").killAll();
     CLUSTER.node("w3").killAll();
-    Await.until(
+    Await.soon(
         "they are not listed any more",
-        SOON,
         () ->
             assertThat(cli.ok("node", "ls", "--format", "{{.Hostname}}").lines())
                 .containsExactlyInAnyOrder("m1", "w1"));

@@ -10,7 +10,6 @@ import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -28,7 +27,6 @@ final class ServiceStoryTest {
   @RegisterExtension
   static final TestCluster CLUSTER = TestCluster.of(3, 2, "--task-history-limit", "3");
 
-  private static final Duration SOON = Duration.ofMinutes(2);
   private static final int WEB = 8080;
   private static final String IDLE = "exec sleep 100000";
 
@@ -72,9 +70,8 @@ final class ServiceStoryTest {
   void aPublishedPortAnswersThroughEveryNodeWithEveryReplica() throws Exception {
     for (var node : CLUSTER.nodes()) {
       var slots = new TreeSet<String>();
-      Await.until(
+      Await.soon(
           "all replicas answer at " + node.name(),
-          SOON,
           () -> {
             slots.add(whoami(node).get("Slot"));
             assertThat(slots).containsExactly("1", "2", "3");
@@ -98,9 +95,8 @@ final class ServiceStoryTest {
     assertThat(CLUSTER.node("m2").cli().ok("service", "scale", "web=2")).contains("converged");
     var two = Tasks.awaitRunning(m1, "web", 2);
     assertThat(Tasks.ids(five)).containsAll(Tasks.ids(two));
-    Await.until(
+    Await.soon(
         "the processes of the others end",
-        SOON,
         () -> assertThat(Set.copyOf(Tasks.alive(CLUSTER, "web"))).isEqualTo(Tasks.ids(two)));
     assertThat(cli.fails("service", "scale", "nobody=2")).contains("nobody");
     assertThat(cli.run("service", "scale", "web=many").code()).isNotZero();
@@ -112,9 +108,8 @@ final class ServiceStoryTest {
     var before = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     cli.ok(words("service update --detach --env-add COLOUR=green --update-monitor 1s web"));
     var versions = new TreeSet<String>();
-    Await.until(
+    Await.soon(
         "the new version alone answers",
-        SOON,
         () -> {
           versions.add(whoami(CLUSTER.node("w1")).get("Version"));
           var down =
@@ -145,9 +140,8 @@ final class ServiceStoryTest {
         words(
             "service create --name talk --process --replicas 2 -- sh -c ?",
             "echo hello; echo oops >&2; " + IDLE));
-    Await.until(
+    Await.soon(
         "both replicas' output is there",
-        SOON,
         () -> {
           var logs = cli.run("service", "logs", "talk").ok();
           assertThat(logs.out()).contains("talk.1.", "talk.2.").contains("hello");
@@ -182,9 +176,8 @@ final class ServiceStoryTest {
   @Order(7)
   void anUnsatisfiedConstraintIsExplainedUntilALabelSatisfiesIt() throws Exception {
     createIdle("choosy", "--detach", "--constraint", "node.labels.disk==ssd");
-    Await.until(
+    Await.soon(
         "the pending task explains itself",
-        SOON,
         () ->
             assertThat(
                     cli.ok(
@@ -198,8 +191,7 @@ final class ServiceStoryTest {
     var placed = Tasks.awaitRunning(m1, "choosy", 1).getFirst();
     assertThat(placed.node()).isEqualTo(CLUSTER.node("w2").id());
     cli.ok("service", "rm", "choosy");
-    Await.until(
-        "its process ends", SOON, () -> assertThat(Tasks.alive(CLUSTER, "choosy")).isEmpty());
+    Await.soon("its process ends", () -> assertThat(Tasks.alive(CLUSTER, "choosy")).isEmpty());
     assertThat(cli.ok("service", "ls", "--format", "{{.Name}}")).isEqualTo("web");
   }
 
@@ -208,9 +200,8 @@ final class ServiceStoryTest {
   void aTaskThatEndsIsReplacedAsItsRestartPolicySays() throws Exception {
     var two = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     assertThat(Http.get(m1.address(), WEB, "/exit?code=3")).contains("exiting with code 3");
-    Await.until(
+    Await.soon(
         "one of the two is replaced",
-        SOON,
         () -> {
           var now = Tasks.ids(Tasks.running(m1, "web"));
           assertThat(now).hasSize(2);
@@ -230,9 +221,8 @@ final class ServiceStoryTest {
             service create --detach --name thrice --restart-condition on-failure
               --restart-delay 0s --restart-max-attempts 2 --process -- sh -c 'exit 7'
             """));
-    Await.until(
+    Await.soon(
         "one task completes, three fail",
-        SOON,
         () -> {
           assertThat(Tasks.of(m1, "once")).extracting(Tasks::state).containsExactly("complete");
           assertThat(Tasks.of(m1, "thrice"))
@@ -248,17 +238,15 @@ final class ServiceStoryTest {
     createIdle("spread", "--replicas", "5");
     var w1 = CLUSTER.node("w1").id();
     cli.ok("node", "update", "--availability", "drain", "w1");
-    Await.until(
+    Await.soon(
         "w1 has no task",
-        SOON,
         () -> {
           var running = Tasks.running(m1, "spread");
           assertThat(running).hasSize(5);
           assertThat(running).noneMatch(task -> task.node().equals(w1));
         });
-    Await.until(
+    Await.soon(
         "no other service wants one there either",
-        SOON,
         () ->
             assertThat(cli.ok("node", "ps", "--filter", "desired-state=running", "-q", "w1"))
                 .isEmpty());
@@ -294,9 +282,8 @@ final class ServiceStoryTest {
               -- skein whoami --udp
             """));
     for (var node : CLUSTER.nodes()) {
-      Await.until(
+      Await.soon(
           "a datagram is answered at " + node.name(),
-          SOON,
           () ->
               assertThat(Http.udp(node.address(), 8053, "ping"))
                   .contains("echo.")
@@ -314,9 +301,8 @@ final class ServiceStoryTest {
             service create --name local --constraint node.hostname==w2
               --publish published=9090,target=80,mode=host --process -- skein whoami
             """));
-    Await.until(
+    Await.soon(
         "w2 answers",
-        SOON,
         () ->
             assertThat(Http.whoami(CLUSTER.node("w2").address(), 9090).get("Node"))
                 .isEqualTo("w2"));
@@ -330,9 +316,8 @@ final class ServiceStoryTest {
   @Order(13)
   void aRemovedServiceLeavesNothing() throws Exception {
     cli.ok("service", "rm", "web");
-    Await.until(
+    Await.soon(
         "no process, no port, no directory of a task is left",
-        SOON,
         () -> {
           assertThat(Tasks.alive(CLUSTER, "web")).isEmpty();
           for (var node : CLUSTER.nodes()) {

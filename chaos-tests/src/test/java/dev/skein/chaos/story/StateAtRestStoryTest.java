@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -31,7 +30,6 @@ final class StateAtRestStoryTest {
   static final TestCluster CLUSTER =
       TestCluster.of(1, 1, "--snapshot-interval", "" + SNAPSHOT_ENTRIES);
 
-  private static final Duration SOON = Duration.ofMinutes(2);
   private static final String MARKER = "Plaintext-7f3a91c2e8";
 
   private final TestNode manager = CLUSTER.node("m1");
@@ -54,7 +52,7 @@ final class StateAtRestStoryTest {
       manager.cli().ok("node", "update", "--label-add", "count=" + i, "w1");
     }
     var raft = manager.data().resolve("raft");
-    Await.until("a snapshot is written", SOON, () -> assertThat(snapshots()).isNotEmpty());
+    Await.soon("a snapshot is written", () -> assertThat(snapshots()).isNotEmpty());
     assertThat(DataFiles.named(raft, "log_")).isNotEmpty();
 
     var swarm = manager.get("/swarm").getAsJsonObject("JoinTokens");

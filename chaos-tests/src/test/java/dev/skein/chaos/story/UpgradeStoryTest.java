@@ -84,7 +84,7 @@ final class UpgradeStoryTest {
       }
     }
     roll(current, second, last, worker);
-    Await.until("this build's level", SOON, () -> assertThat(level()).isEqualTo(Features.PROGRAM));
+    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(Features.PROGRAM));
     first.cli().ok(NEWEST);
   }
 

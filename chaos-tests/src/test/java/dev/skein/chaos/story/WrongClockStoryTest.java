@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.TestCluster;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -14,8 +13,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class WrongClockStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
-
-  private static final Duration SOON = Duration.ofMinutes(2);
 
   @ParameterizedTest
   @CsvSource({"future, +3650d", "past, -20780d"})
@@ -39,9 +36,8 @@ final class WrongClockStoryTest {
       node.start();
     }
 
-    Await.until(
+    Await.soon(
         "both managers and the worker are there",
-        SOON,
         () ->
             assertThat(
                     founder

@@ -187,11 +187,10 @@ enum ConfigCommands {
             (context, arguments) -> {
               Listing listing =
                   new Listing("{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}", "ID")
-                      .field("ID", "ID")
-                      .field("Name", "NAME")
+                      .fields("ID", "Name")
                       .field("CreatedAt", "CREATED")
                       .field("UpdatedAt", "UPDATED")
-                      .field("Labels", "LABELS");
+                      .fields("Labels");
               try (EngineClient client = context.client()) {
                 client.each(
                     Query.of(path()).filters(Filters.of(arguments)).toString(),

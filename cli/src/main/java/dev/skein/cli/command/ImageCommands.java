@@ -65,14 +65,11 @@ final class ImageCommands {
                     + (arguments.is("digests") ? "{{.Digest}}\t" : "")
                     + "{{.ID}}\t{{.CreatedSince}}\t{{.Size}}",
                 "ID")
-            .field("Repository", "REPOSITORY")
-            .field("Tag", "TAG")
-            .field("Digest", "DIGEST")
+            .fields("Repository", "Tag", "Digest")
             .field("ID", "IMAGE ID")
             .field("CreatedSince", "CREATED")
             .field("CreatedAt", "CREATED AT")
-            .field("Size", "SIZE")
-            .field("Containers", "CONTAINERS");
+            .fields("Size", "Containers");
     Map<String, List<String>> filters = Filters.of(arguments);
     arguments
         .positional()

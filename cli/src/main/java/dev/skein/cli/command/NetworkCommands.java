@@ -44,12 +44,7 @@ final class NetworkCommands {
               Listing listing =
                   new Listing("{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}", "ID")
                       .field("ID", "NETWORK ID")
-                      .field("Name", "NAME")
-                      .field("Driver", "DRIVER")
-                      .field("Scope", "SCOPE")
-                      .field("IPv6", "IPV6")
-                      .field("Internal", "INTERNAL")
-                      .field("Labels", "LABELS")
+                      .fields("Name", "Driver", "Scope", "IPv6", "Internal", "Labels")
                       .field("CreatedAt", "CREATED AT");
               client.each(
                   Query.of("/networks").filters(Filters.of(arguments)).toString(),

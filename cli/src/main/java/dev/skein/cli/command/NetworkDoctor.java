@@ -28,9 +28,7 @@ final class NetworkDoctor {
   private final long deadline;
   private final Listing listing =
       new Listing("{{.Check}}\t{{.Result}}\t{{.Detail}}", "Check")
-          .field("Check", "CHECK")
-          .field("Result", "RESULT")
-          .field("Detail", "DETAIL");
+          .fields("Check", "Result", "Detail");
   private boolean failed;
 
   private NetworkDoctor(CommandContext context, EngineClient client) {

@@ -58,16 +58,14 @@ final class NodeListing {
 
   private static Listing listing() {
     return new Listing(TABLE, "ID")
-        .field("ID", "ID")
+        .fields("ID")
         .field("Self", "")
-        .field("Hostname", "HOSTNAME")
-        .field("Status", "STATUS")
-        .field("Availability", "AVAILABILITY")
+        .fields("Hostname", "Status", "Availability")
         .field("ManagerStatus", "MANAGER STATUS")
         .field("EngineVersion", "ENGINE VERSION")
         .field("FeatureLevel", "FEATURE LEVEL")
         .field("TLSStatus", "TLS STATUS")
-        .field("Address", "ADDRESS");
+        .fields("Address");
   }
 
   private static String managerStatus(JsonObject node) {

@@ -134,8 +134,7 @@ final class Rebalance {
   }
 
   private static Listing moves(JsonElement answer, Names names) {
-    Listing listing =
-        new Listing(TABLE, "Task").field("Task", "TASK").field("From", "FROM").field("To", "TO");
+    Listing listing = new Listing(TABLE, "Task").fields("Task", "From", "To");
     for (JsonElement move : Json.array(answer, "Moves")) {
       JsonObject row = new JsonObject();
       row.addProperty(

@@ -45,22 +45,13 @@ final class ServiceListing {
         (a, b) ->
             NaturalOrder.INSTANCE.compare(Json.text(a, "Spec.Name"), Json.text(b, "Spec.Name")));
     boolean ids = arguments.is("quiet");
-    Listing listing = listing();
+    Listing listing =
+        new Listing(TABLE, "ID").fields("ID", "Name", "Mode", "Replicas", "Image", "Ports");
     for (JsonObject service : services) {
       listing.add(row(service, ids, context.now()));
     }
     context.out().print(listing.render(arguments.text("format"), ids));
     return ExitCode.SUCCESS;
-  }
-
-  private static Listing listing() {
-    return new Listing(TABLE, "ID")
-        .field("ID", "ID")
-        .field("Name", "NAME")
-        .field("Mode", "MODE")
-        .field("Replicas", "REPLICAS")
-        .field("Image", "IMAGE")
-        .field("Ports", "PORTS");
   }
 
   private static JsonObject row(JsonObject service, boolean fullId, Instant now) {
@@ -113,17 +104,16 @@ final class ServiceListing {
       if (Json.text(port, "PublishMode").equals("host")) {
         continue;
       }
-      long published = Json.number(port, "PublishedPort", 0);
-      if (published != 0) {
-        texts.add(
-            "*:"
-                + published
-                + "->"
-                + Json.text(port, "TargetPort")
-                + "/"
-                + Json.text(port, "Protocol"));
+      if (Json.number(port, "PublishedPort", 0) != 0) {
+        texts.add(port(port));
       }
     }
     return String.join(", ", texts);
+  }
+
+  /// A published port as in `*:8080->80/tcp`.
+  static String port(JsonElement port) {
+    String target = Json.text(port, "TargetPort") + "/" + Json.text(port, "Protocol");
+    return "*:" + Json.text(port, "PublishedPort") + "->" + target;
   }
 }

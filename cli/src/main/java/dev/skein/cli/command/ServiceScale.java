@@ -75,12 +75,8 @@ final class ServiceScale {
       wanted.put(text.substring(0, equals), Flag.readUnsigned(text.substring(equals + 1)));
     } catch (IllegalArgumentException e) {
       throw new UsageException(
-          "invalid replicas value '"
-              + text.substring(equals + 1)
-              + "' in '"
-              + text
-              + "': "
-              + e.getMessage());
+          "invalid replicas value '%s' in '%s': %s"
+              .formatted(text.substring(equals + 1), text, e.getMessage()));
     }
   }
 }

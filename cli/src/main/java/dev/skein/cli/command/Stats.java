@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Function;
 
 /// `skein stats`, `skein service stats`, `skein node top` and `skein top`: tables redrawn until
 /// `^C` on a terminal, and printed once elsewhere.
@@ -35,12 +36,6 @@ final class Stats {
           + "\t{{.NetIO}}";
 
   private Stats() {}
-
-  /// Builds the tables for an answer.
-  @FunctionalInterface
-  private interface Tables {
-    List<Listing> of(JsonObject answer);
-  }
 
   /// Asks the daemon and builds the tables.
   @FunctionalInterface
@@ -134,9 +129,13 @@ final class Stats {
                     answer -> List.of(nodes(answer), services(answer))));
   }
 
-  private static int run(CommandContext context, Arguments arguments, String path, Tables tables)
+  private static int run(
+      CommandContext context,
+      Arguments arguments,
+      String path,
+      Function<JsonObject, List<Listing>> tables)
       throws IOException {
-    return show(context, arguments, client -> tables.of(client.object(path)));
+    return show(context, arguments, client -> tables.apply(client.object(path)));
   }
 
   /// A custom format prints only the first table, as a template fits one kind of row.
@@ -167,14 +166,12 @@ final class Stats {
   private static Listing tasks(JsonObject answer) {
     Listing listing =
         new Listing(TASKS, "ID")
-            .field("ID", "ID")
-            .field("Name", "NAME")
-            .field("Node", "NODE")
+            .fields("ID", "Name", "Node")
             .field("CPUPerc", "CPU %")
             .field("MemUsage", "MEM USAGE / LIMIT")
             .field("MemPerc", "MEM %")
             .field("BlockIO", "BLOCK I/O PER SECOND")
-            .field("PIDs", "PIDS");
+            .fields("PIDs");
     for (JsonElement task : Json.array(answer, "Tasks")) {
       JsonObject row = new JsonObject();
       row.addProperty("ID", Json.text(task, "TaskID"));
@@ -195,9 +192,9 @@ final class Stats {
   private static Listing nodes(JsonObject answer) {
     Listing listing =
         new Listing(NODES, "ID")
-            .field("ID", "ID")
+            .fields("ID")
             .field("Name", "NODE")
-            .field("Tasks", "TASKS")
+            .fields("Tasks")
             .field("CPUPerc", "CPU %")
             .field("MemUsage", "MEM USAGE / TOTAL")
             .field("MemPerc", "MEM %")
@@ -223,12 +220,9 @@ final class Stats {
   private static Listing services(JsonObject answer) {
     Listing listing =
         new Listing(SERVICES, "ID")
-            .field("ID", "ID")
+            .fields("ID")
             .field("Name", "SERVICE")
-            .field("Tasks", "TASKS")
-            .field("CPUs", "CPUS")
-            .field("Memory", "MEMORY")
-            .field("Connections", "CONNECTIONS")
+            .fields("Tasks", "CPUs", "Memory", "Connections")
             .field("ConnectionRate", "CONNECTIONS PER SECOND")
             .field("NetIO", "NET I/O PER SECOND");
     for (JsonElement service : Json.array(answer, "Services")) {

@@ -102,14 +102,10 @@ final class TaskListing {
 
   private static Listing listing() {
     return new Listing(TABLE, "ID")
-        .field("ID", "ID")
-        .field("Name", "NAME")
-        .field("Image", "IMAGE")
-        .field("Node", "NODE")
+        .fields("ID", "Name", "Image", "Node")
         .field("DesiredState", "DESIRED STATE")
         .field("CurrentState", "CURRENT STATE")
-        .field("Error", "ERROR")
-        .field("Ports", "PORTS");
+        .fields("Error", "Ports");
   }
 
   // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.
@@ -166,13 +162,7 @@ final class TaskListing {
   private static String hostPorts(JsonObject task) {
     List<String> ports = new ArrayList<>();
     for (JsonElement port : Json.array(task, "Status.PortStatus.Ports")) {
-      ports.add(
-          "*:"
-              + Json.text(port, "PublishedPort")
-              + "->"
-              + Json.text(port, "TargetPort")
-              + "/"
-              + Json.text(port, "Protocol"));
+      ports.add(ServiceListing.port(port));
     }
     return String.join(",", ports);
   }

@@ -80,11 +80,9 @@ final class VolumeCommands {
             (context, arguments, client) -> {
               Listing listing =
                   new Listing("{{.Driver}}\t{{.Name}}", "Name")
-                      .field("Driver", "DRIVER")
+                      .fields("Driver")
                       .field("Name", "VOLUME NAME")
-                      .field("Scope", "SCOPE")
-                      .field("Mountpoint", "MOUNTPOINT")
-                      .field("Labels", "LABELS");
+                      .fields("Scope", "Mountpoint", "Labels");
               JsonObject found =
                   client.object(Query.of("/volumes").filters(Filters.of(arguments)).toString());
               Json.array(found, "Volumes").forEach(volume -> listing.add(row(volume)));

@@ -7,6 +7,7 @@ import dev.skein.model.template.TemplateException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,14 @@ public final class Listing {
   /// Declares a field of the rows, and its column header.
   public Listing field(String name, String header) {
     headers.put(name, header);
+    return this;
+  }
+
+  /// Declares fields whose headers are their names in capitals.
+  public Listing fields(String... names) {
+    for (String name : names) {
+      field(name, name.toUpperCase(Locale.ROOT));
+    }
     return this;
   }
 

@@ -61,11 +61,8 @@ public final class GoDuration {
               "missing unit in duration \"" + text + "\": one of ns, us, ms, s, m, h");
       default ->
           throw new IllegalArgumentException(
-              "unknown unit \""
-                  + unit
-                  + "\" in duration \""
-                  + text
-                  + "\": one of ns, us, ms, s, m, h");
+              "unknown unit \"%s\" in duration \"%s\": one of ns, us, ms, s, m, h"
+                  .formatted(unit, text));
     };
   }
 

@@ -2,7 +2,6 @@ package dev.skein.cli.whoami;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -116,23 +115,17 @@ record Request(
   }
 
   private static String line(int first, InputStream in) throws IOException, MalformedException {
-    byte[] bytes = new byte[128];
-    int length = 0;
+    StringBuilder line = new StringBuilder();
     for (int c = first; c != '\n'; c = in.read()) {
       if (c < 0) {
         throw new java.io.EOFException("the request ended too soon");
       }
-      if (length == LINE_BYTES_MAX) {
+      if (line.length() == LINE_BYTES_MAX) {
         throw new MalformedException("a line is longer than " + LINE_BYTES_MAX + " bytes");
       }
-      if (length == bytes.length) {
-        bytes = java.util.Arrays.copyOf(bytes, length * 2);
-      }
-      bytes[length++] = (byte) c;
+      line.append((char) c);
     }
-    if (length > 0 && bytes[length - 1] == '\r') {
-      length--;
-    }
-    return new String(bytes, 0, length, StandardCharsets.ISO_8859_1);
+    String text = line.toString();
+    return text.endsWith("\r") ? text.substring(0, text.length() - 1) : text;
   }
 }

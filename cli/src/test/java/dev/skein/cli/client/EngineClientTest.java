@@ -261,12 +261,7 @@ class EngineClientTest {
   private void pem(String name, String kind, byte[] der) throws IOException {
     Files.writeString(
         directory.resolve(name),
-        "-----BEGIN "
-            + kind
-            + "-----\n"
-            + Base64.getMimeEncoder().encodeToString(der)
-            + "\n-----END "
-            + kind
-            + "-----\n");
+        "-----BEGIN %s-----\n%s\n-----END %s-----\n"
+            .formatted(kind, Base64.getMimeEncoder().encodeToString(der), kind));
   }
 }

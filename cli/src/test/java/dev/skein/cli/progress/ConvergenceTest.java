@@ -7,6 +7,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.progress.Convergence.Look;
 import dev.skein.cli.progress.Convergence.Outcome;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -66,8 +67,7 @@ class ConvergenceTest {
 
   @Test
   void aTaskOnANodeThatIsDownDoesNotCount() {
-    JsonArray tasks = new JsonArray();
-    tasks.add(running(1));
+    JsonArray tasks = array(running(1));
     Look look = convergence.look(service(1, ""), tasks, Set.of("n1"), null, 0);
     assertThat(look.running()).isZero();
     assertThat(look.slots().getFirst().problem()).isEqualTo("its node is down");
@@ -171,11 +171,7 @@ class ConvergenceTest {
 
   private static Look lookAt(
       long runBefore, JsonObject job, JsonObject explanation, JsonObject... tasks) {
-    JsonArray all = new JsonArray();
-    for (JsonObject task : tasks) {
-      all.add(task);
-    }
-    return JobProgress.look(runBefore, job, all, Set.of(), explanation);
+    return JobProgress.look(runBefore, job, array(tasks), Set.of(), explanation);
   }
 
   @Test
@@ -215,8 +211,7 @@ class ConvergenceTest {
     JsonObject slot = new JsonObject();
     slot.addProperty("State", state);
     slot.addProperty("Sentence", "why");
-    JsonArray slots = new JsonArray();
-    slots.add(slot);
+    JsonArray slots = array(slot);
     explanation.add("Slots", slots);
     return explanation;
   }
@@ -224,8 +219,7 @@ class ConvergenceTest {
   @Test
   void aRollbackThatWasAskedForIsASuccess() {
     Convergence asked = new Convergence(true);
-    JsonArray tasks = new JsonArray();
-    tasks.add(running(1));
+    JsonArray tasks = array(running(1));
     asked.look(status("rollback_completed"), tasks, Set.of(), null, 0);
     assertThat(
             asked.look(status("rollback_completed"), tasks, Set.of(), null, 5 * SECOND).outcome())
@@ -242,11 +236,7 @@ class ConvergenceTest {
   }
 
   private Look look(JsonObject service, long now, JsonObject... tasks) {
-    JsonArray all = new JsonArray();
-    for (JsonObject task : tasks) {
-      all.add(task);
-    }
-    return convergence.look(service, all, Set.of(), null, now);
+    return convergence.look(service, array(tasks), Set.of(), null, now);
   }
 
   private static JsonObject service(int replicas, String runtime) {
@@ -312,5 +302,11 @@ class ConvergenceTest {
 
   private static JsonObject running(int slot) {
     return task(slot, "running", "running", "");
+  }
+
+  private static JsonArray array(JsonObject... items) {
+    JsonArray all = new JsonArray();
+    List.of(items).forEach(all::add);
+    return all;
   }
 }

@@ -31,11 +31,9 @@ public record ApiVersion(int minor) implements Comparable<ApiVersion> {
     }
     if (majorNumber < 1 || version.compareTo(MIN) < 0) {
       throw badRequest(
-          "client version "
-              + text
-              + " is too old. Minimum supported API version is "
-              + MIN
-              + ", please upgrade your client to a newer version");
+          ("client version %s is too old. Minimum supported API version is %s, please upgrade"
+                  + " your client to a newer version")
+              .formatted(text, MIN));
     }
     return version;
   }

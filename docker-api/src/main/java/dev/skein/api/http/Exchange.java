@@ -69,11 +69,6 @@ final class Exchange implements Runnable {
     this.body = body;
   }
 
-  /// Whether another request may follow on the connection.
-  boolean keepAlive() {
-    return keepAlive;
-  }
-
   /// Event loop: the connection is closed.
   void clientGone() {
     clientGone = true;

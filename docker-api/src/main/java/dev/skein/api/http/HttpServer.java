@@ -133,14 +133,8 @@ public final class HttpServer implements AutoCloseable {
           .build();
     } catch (IllegalArgumentException e) {
       throw new IOException(
-          "no usable certificates for the API in "
-              + tls.ca()
-              + ", "
-              + tls.certificate()
-              + ", "
-              + tls.key()
-              + ": "
-              + e.getMessage(),
+          "no usable certificates for the API in %s, %s, %s: %s"
+              .formatted(tls.ca(), tls.certificate(), tls.key(), e.getMessage()),
           e);
     }
   }

@@ -46,11 +46,8 @@ final class SocketFile implements AutoCloseable {
     if (bindPath().toString().length() > MAX_PATH_BYTES) {
       Files.delete(staging);
       throw new IOException(
-          "the socket's path is too long: "
-              + path
-              + " (give one about "
-              + (bindPath().toString().length() - MAX_PATH_BYTES)
-              + " characters shorter)");
+          "the socket's path is too long: %s (give one about %s characters shorter)"
+              .formatted(path, bindPath().toString().length() - MAX_PATH_BYTES));
     }
   }
 

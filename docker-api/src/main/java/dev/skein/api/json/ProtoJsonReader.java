@@ -234,11 +234,8 @@ final class ProtoJsonReader {
     var constant = values.get(text.toLowerCase(Locale.ROOT));
     if (constant == null) {
       throw badRequest(
-          path
-              + ": invalid value "
-              + shown(value)
-              + ", expected "
-              + String.join(", ", values.keySet()));
+          "%s: invalid value %s, expected %s"
+              .formatted(path, shown(value), String.join(", ", values.keySet())));
     }
     return constant;
   }

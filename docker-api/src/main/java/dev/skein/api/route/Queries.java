@@ -93,11 +93,8 @@ final class Queries {
     var text = request.query("version");
     if (text == null || !VERSION.matcher(text).matches()) {
       throw badRequest(
-          "invalid "
-              + kind
-              + " version '"
-              + (text == null ? "" : text)
-              + "': give the Version.Index that inspecting it shows");
+          "invalid %s version '%s': give the Version.Index that inspecting it shows"
+              .formatted(kind, text == null ? "" : text));
     }
     return Version.newBuilder().setIndex(Long.parseLong(text)).build();
   }

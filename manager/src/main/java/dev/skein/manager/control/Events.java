@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Converts commits to events, with Docker's types, actions and attribute names. Docker has no task
@@ -82,21 +83,11 @@ final class Events {
     labels(event, either(before, after).getSpec().getLabelsMap());
     event.putAttributes("name", Lookup.name(either(before, after)));
     if (before != null && after != null) {
-      changed(
-          event,
-          "state",
-          word(before.getStatus().getState(), "NODE_STATE_"),
-          word(after.getStatus().getState(), "NODE_STATE_"));
-      changed(
-          event,
-          "availability",
-          word(before.getSpec().getAvailability(), "NODE_AVAILABILITY_"),
-          word(after.getSpec().getAvailability(), "NODE_AVAILABILITY_"));
-      changed(
-          event,
-          "role",
-          word(before.getSpec().getRole(), "NODE_ROLE_"),
-          word(after.getSpec().getRole(), "NODE_ROLE_"));
+      var diff = new Diff<>(event, before, after);
+      diff.add("state", node -> word(node.getStatus().getState(), "NODE_STATE_"));
+      diff.add(
+          "availability", node -> word(node.getSpec().getAvailability(), "NODE_AVAILABILITY_"));
+      diff.add("role", node -> word(node.getSpec().getRole(), "NODE_ROLE_"));
     }
     return event;
   }
@@ -113,21 +104,14 @@ final class Events {
     labels(event, either(before, after).getSpec().getLabelsMap());
     event.putAttributes("name", either(before, after).getSpec().getName());
     if (before != null && after != null && !removed) {
+      var diff = new Diff<>(event, before, after);
       if (Defaults.isReplicated(after.getSpec())) {
-        changed(
-            event,
-            "replicas",
-            Long.toString(Defaults.replicas(before.getSpec())),
-            Long.toString(Defaults.replicas(after.getSpec())));
+        diff.add("replicas", service -> Long.toString(Defaults.replicas(service.getSpec())));
       }
       autoscaled(event, before, after);
       scheduled(event, before.getJobStatus(), after.getJobStatus());
-      changed(event, "image", image(before), image(after));
-      changed(
-          event,
-          "updatestate",
-          word(before.getUpdateStatus().getState(), "UPDATE_STATE_"),
-          word(after.getUpdateStatus().getState(), "UPDATE_STATE_"));
+      diff.add("image", Events::image);
+      diff.add("updatestate", each -> word(each.getUpdateStatus().getState(), "UPDATE_STATE_"));
     }
     return event;
   }
@@ -142,11 +126,8 @@ final class Events {
 
   /// Adds a job's new run, and whether a scheduled run began or was skipped.
   private static void scheduled(Event.Builder event, JobStatus before, JobStatus after) {
-    changed(
-        event,
-        "jobiteration",
-        Long.toUnsignedString(before.getJobIteration().getIndex()),
-        Long.toUnsignedString(after.getJobIteration().getIndex()));
+    new Diff<>(event, before, after)
+        .add("jobiteration", job -> Long.toUnsignedString(job.getJobIteration().getIndex()));
     var isBegun = !before.getJobIteration().equals(after.getJobIteration());
     var isSkipped = before.getSkipped() != after.getSkipped();
     if (isSkipped || (isBegun && !before.getScheduledAt().equals(after.getScheduledAt()))) {
@@ -166,8 +147,9 @@ final class Events {
     var event = event("task", before, after);
     var states = event.getAttributesCount();
     if (before != null && after != null) {
-      changed(event, "state", state(before), state(after));
-      changed(event, "desiredstate", desired(before), desired(after));
+      var diff = new Diff<>(event, before, after);
+      diff.add("state", Events::state);
+      diff.add("desiredstate", Events::desired);
       if (event.getAttributesCount() == states) {
         return null;
       }
@@ -217,10 +199,14 @@ final class Events {
         .setAction(before == null ? "create" : after == null ? "remove" : "update");
   }
 
-  private static void changed(Event.Builder event, String what, String before, String after) {
-    if (!before.equals(after)) {
-      event.putAttributes(what + ".old", before);
-      event.putAttributes(what + ".new", after);
+  /// Adds the old and the new value of attributes that changed.
+  private record Diff<T>(Event.Builder event, T before, T after) {
+    void add(String name, Function<T, String> attribute) {
+      var was = attribute.apply(before);
+      var is = attribute.apply(after);
+      if (!was.equals(is)) {
+        event.putAttributes(name + ".old", was).putAttributes(name + ".new", is);
+      }
     }
   }
 

@@ -24,9 +24,7 @@ import dev.skein.state.ObjectChange;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -236,15 +234,5 @@ final class MeshTable {
   /// When the next broadcast is due, or null.
   @Nullable Instant wakeAt() {
     return unsent.isEmpty() ? null : quietUntil;
-  }
-
-  /// The table by service id; for tests.
-  Map<String, MeshService> services() {
-    return services;
-  }
-
-  /// Ids of services with changes not yet broadcast; for tests.
-  Set<String> unsent() {
-    return new HashSet<>(unsent);
   }
 }

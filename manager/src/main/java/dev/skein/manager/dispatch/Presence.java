@@ -344,10 +344,4 @@ final class Presence {
     var deadline = deadlines.peek();
     return earlier(writes.wakeAt(), deadline == null ? null : deadline.at);
   }
-
-  /// The node's state as this leader knows it.
-  NodeState stateOf(String nodeId) {
-    var entry = entries.get(nodeId);
-    return entry == null ? NodeState.NODE_STATE_UNKNOWN : entry.state;
-  }
 }

@@ -147,15 +147,17 @@ public final class UpdatePlanner implements Planner {
       return Wait.isImpossible(begunAt, now) ? Instant.EPOCH : begunAt;
     }
 
+    private void report(Service service, UpdateStatus.Builder status) {
+      plan.update(service.toBuilder().setUpdateStatus(status).build());
+    }
+
     private void begin(Service service) {
-      plan.update(
-          service.toBuilder()
-              .setUpdateStatus(
-                  UpdateStatus.newBuilder()
-                      .setState(UpdateState.UPDATE_STATE_UPDATING)
-                      .setStartedAt(Times.timestamp(now))
-                      .setMessage("update in progress"))
-              .build());
+      report(
+          service,
+          UpdateStatus.newBuilder()
+              .setState(UpdateState.UPDATE_STATE_UPDATING)
+              .setStartedAt(Times.timestamp(now))
+              .setMessage("update in progress"));
     }
 
     /// Reports that the canaries run and that the user must decide.
@@ -166,33 +168,27 @@ public final class UpdatePlanner implements Planner {
       var status = service.getUpdateStatus();
       if (status.getState() != UpdateState.UPDATE_STATE_CANARY
           || !status.getMessage().equals(message)) {
-        plan.update(
-            service.toBuilder()
-                .setUpdateStatus(
-                    status.toBuilder()
-                        .setState(UpdateState.UPDATE_STATE_CANARY)
-                        .setMessage(message))
-                .build());
+        report(
+            service,
+            status.toBuilder().setState(UpdateState.UPDATE_STATE_CANARY).setMessage(message));
       }
     }
 
     private void complete(Service service, Rollout rollout) {
       var rollback = rollout.rollback();
-      plan.update(
-          service.toBuilder()
-              .setUpdateStatus(
-                  service.getUpdateStatus().toBuilder()
-                      .setState(
-                          rollback
-                              ? UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
-                              : UpdateState.UPDATE_STATE_COMPLETED)
-                      .setCompletedAt(Times.timestamp(now))
-                      // Keep the cause: a rollback may be over before anybody has read it.
-                      .setMessage(
-                          rollback
-                              ? "rollback completed: " + service.getUpdateStatus().getMessage()
-                              : "update completed"))
-              .build());
+      report(
+          service,
+          service.getUpdateStatus().toBuilder()
+              .setState(
+                  rollback
+                      ? UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
+                      : UpdateState.UPDATE_STATE_COMPLETED)
+              .setCompletedAt(Times.timestamp(now))
+              // Keep the cause: a rollback may be over before anybody has read it.
+              .setMessage(
+                  rollback
+                      ? "rollback completed: " + service.getUpdateStatus().getMessage()
+                      : "update completed"));
     }
 
     /// Acts on a failure; false when the update continues.
@@ -212,16 +208,14 @@ public final class UpdatePlanner implements Planner {
 
     private void pause(Service service, Rollout rollout, String cause) {
       var rollback = rollout.rollback();
-      plan.update(
-          service.toBuilder()
-              .setUpdateStatus(
-                  service.getUpdateStatus().toBuilder()
-                      .setState(
-                          rollback
-                              ? UpdateState.UPDATE_STATE_ROLLBACK_PAUSED
-                              : UpdateState.UPDATE_STATE_PAUSED)
-                      .setMessage((rollback ? "rollback paused" : "update paused") + cause))
-              .build());
+      report(
+          service,
+          service.getUpdateStatus().toBuilder()
+              .setState(
+                  rollback
+                      ? UpdateState.UPDATE_STATE_ROLLBACK_PAUSED
+                      : UpdateState.UPDATE_STATE_PAUSED)
+              .setMessage((rollback ? "rollback paused" : "update paused") + cause));
     }
 
     /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning

@@ -10,6 +10,7 @@ import static dev.skein.manager.control.Specs.spec;
 import static dev.skein.manager.control.Specs.udp;
 import static dev.skein.manager.control.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.google.protobuf.Duration;
 import com.google.protobuf.UnknownFieldSet;
@@ -102,13 +103,7 @@ class AdmissionTest {
   void anUpdateNeedsTheVersionItSaw() {
     admit(create(Specs.web()));
     var stale = Version.newBuilder().setIndex(1).build();
-    assertThat(
-            refusal(
-                update(
-                    UpdateServiceRequest.newBuilder()
-                        .setRef("web")
-                        .setVersion(stale)
-                        .setSpec(Specs.web()))))
+    assertThat(refusal(update(changed("web", Specs.web()).setVersion(stale))))
         .isEqualTo("ABORTED update out of sequence");
     admit(update(changed("web", Specs.web()).setVersion(service("web").getVersion())));
   }
@@ -512,11 +507,8 @@ class AdmissionTest {
   }
 
   private void admit(Mutation mutation) {
-    try {
-      store.commit(ChangeSets.of(NOW, admission.admit(state(), mutation).changes()));
-    } catch (Rejection rejection) {
-      throw new AssertionError(rejection);
-    }
+    var admitted = assertDoesNotThrow(() -> admission.admit(state(), mutation));
+    store.commit(ChangeSets.of(NOW, admitted.changes()));
   }
 
   private String refusal(Mutation mutation) {

@@ -2,7 +2,8 @@ package dev.skein.manager.control;
 
 import static dev.skein.manager.plan.World.reservations;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.Autoscale;
@@ -31,11 +32,7 @@ class ScaleAdmissionTest {
       new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
 
   private List<Change> admitted(Mutation mutation) {
-    try {
-      return admission.admit(world.state(), mutation).changes();
-    } catch (Rejection rejection) {
-      throw new AssertionError(rejection.getMessage(), rejection);
-    }
+    return assertDoesNotThrow(() -> admission.admit(world.state(), mutation)).changes();
   }
 
   private void done(Mutation mutation) {
@@ -43,11 +40,8 @@ class ScaleAdmissionTest {
   }
 
   private String refused(Mutation mutation) {
-    var messages = new String[1];
-    assertThatThrownBy(() -> admission.admit(world.state(), mutation))
-        .isInstanceOfSatisfying(
-            Rejection.class, rejection -> messages[0] = String.valueOf(rejection.getMessage()));
-    return String.valueOf(messages[0]);
+    return assertThrows(Rejection.class, () -> admission.admit(world.state(), mutation))
+        .getMessage();
   }
 
   private static ServiceSpec.Builder web() {
@@ -59,30 +53,25 @@ class ScaleAdmissionTest {
     return spec;
   }
 
+  private Mutation create(ServiceSpec.Builder spec) {
+    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
+    return new Mutation.CreateService(request, spec.getName(), world.now());
+  }
+
   private String refusedSpec(ServiceSpec.Builder spec) {
-    return refused(
-        new Mutation.CreateService(
-            CreateServiceRequest.newBuilder().setSpec(spec).build(), "id", world.now()));
+    return refused(create(spec));
   }
 
   @Test
   void allServicesTogetherAskForNoMoreTasksThanTheClusterHolds() {
     for (var name : List.of("one", "two")) {
-      done(
-          new Mutation.CreateService(
-              CreateServiceRequest.newBuilder().setSpec(web(name, 100_000)).build(),
-              name,
-              world.now()));
+      done(create(web(name, 100_000)));
     }
     assertThat(refusedSpec(web("three", 50_001)))
         .isEqualTo(
             "with 50001 tasks of service three all services would have 250001, and a cluster may"
                 + " have 250000: ask for fewer, or scale others down first");
-    done(
-        new Mutation.CreateService(
-            CreateServiceRequest.newBuilder().setSpec(web("three", 50_000)).build(),
-            "three",
-            world.now()));
+    done(create(web("three", 50_000)));
   }
 
   private static ServiceSpec.Builder web(String name, long replicas) {
@@ -113,13 +102,7 @@ class ScaleAdmissionTest {
         .contains("publishes no tcp port");
     var published = web().setAutoscale(connections);
     published.getEndpointSpecBuilder().addPorts(PortConfig.newBuilder().setTargetPort(80));
-    assertThat(
-            admitted(
-                new Mutation.CreateService(
-                    CreateServiceRequest.newBuilder().setSpec(published).build(),
-                    "id",
-                    world.now())))
-        .hasSize(1);
+    assertThat(admitted(create(published))).hasSize(1);
   }
 
   @Test

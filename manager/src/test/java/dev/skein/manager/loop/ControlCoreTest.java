@@ -184,9 +184,7 @@ class ControlCoreTest {
   void aTaskAndItsReplacementAreNeverInDifferentSets() {
     var world = new World().nodes("a", "b").create(replicated("web", 4_000)).work();
     world.nodeState("a", NodeState.NODE_STATE_DOWN);
-    var sets =
-        new ControlCore(Planners.create(new IdSource(new Random(2))), world.state())
-            .plan(world.now());
+    var sets = plan(world.state(), 2);
     assertThat(sets).hasSizeGreaterThan(1);
     for (var set : sets) {
       var stopped =

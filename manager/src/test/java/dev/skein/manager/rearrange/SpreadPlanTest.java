@@ -1,6 +1,7 @@
 package dev.skein.manager.rearrange;
 
 import static dev.skein.manager.plan.World.reservations;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -188,10 +189,7 @@ class SpreadPlanTest {
 
   private static ClusterState moved(ClusterState state, Move move) {
     var task = state.task(move.getTaskId());
-    assertThat(task).isNotNull();
-    if (task == null) {
-      throw new AssertionError();
-    }
+    requireNonNull(task);
     assertThat(task.getNodeId()).isEqualTo(move.getFromNodeId());
     // A task never changes its node, so it is another one with the same name.
     var there =

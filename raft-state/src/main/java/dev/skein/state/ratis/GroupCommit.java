@@ -175,13 +175,6 @@ final class GroupCommit {
     fail(unknown, new RaftException.Unavailable(reason, true, null));
   }
 
-  /// Proposals waiting or in flight.
-  int pending() {
-    synchronized (lock) {
-      return proposals;
-    }
-  }
-
   private @Nullable Batch next() {
     Readiness readiness = log.readiness();
     List<Proposal> refused;

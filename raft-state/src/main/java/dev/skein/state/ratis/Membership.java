@@ -143,15 +143,9 @@ final class Membership {
     int majority = after.size() / 2 + 1;
     if (division.getInfo().isLeader() && reachable < majority) {
       return refuse(
-          "cannot remove "
-              + id
-              + ": only "
-              + reachable
-              + " of the "
-              + after.size()
-              + " other managers answer and "
-              + majority
-              + " are needed for a quorum; bring one back or remove an unreachable one");
+          ("cannot remove %s: only %s of the %s other managers answer and %s are needed for a"
+                  + " quorum; bring one back or remove an unreachable one")
+              .formatted(id, reachable, after.size(), majority));
     }
     List<RaftPeer> current = List.copyOf(division.getRaftConf().getAllPeers());
     return change(

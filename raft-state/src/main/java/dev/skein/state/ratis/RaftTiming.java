@@ -25,11 +25,8 @@ public record RaftTiming(
   public RaftTiming {
     if (electionMin.toMillis() < 20 || electionMax.compareTo(electionMin) <= 0) {
       throw new IllegalArgumentException(
-          "election timeout "
-              + electionMin
-              + " to "
-              + electionMax
-              + " must begin at 20 ms or later, and end after that");
+          "election timeout %s to %s must begin at 20 ms or later, and end after that"
+              .formatted(electionMin, electionMax));
     }
     if (!proposal.isPositive() || !membership.isPositive()) {
       throw new IllegalArgumentException(

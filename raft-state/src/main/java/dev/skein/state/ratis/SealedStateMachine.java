@@ -308,11 +308,9 @@ final class SealedStateMachine extends BaseStateMachine {
   public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto entry) {
     events.failed(
         new IOException(
-            "the log could not be stored"
-                + (entry == null ? "" : " from entry " + entry.getIndex())
-                + ": "
-                + cause.getMessage()
-                + "; check the disk, then start again",
+            "the log could not be stored%s: %s; check the disk, then start again"
+                .formatted(
+                    entry == null ? "" : " from entry " + entry.getIndex(), cause.getMessage()),
             cause));
   }
 

@@ -69,12 +69,8 @@ public final class KeyFile {
       return Keyring.of(active, keys);
     } catch (SealException e) {
       throw new SealException(
-          "key file "
-              + file
-              + " does not open with the "
-              + wrapping.id()
-              + " key: "
-              + e.getMessage(),
+          "key file %s does not open with the %s key: %s"
+              .formatted(file, wrapping.id(), e.getMessage()),
           e);
     } catch (IllegalArgumentException e) {
       throw new SealException("key file " + file + " is damaged", e);

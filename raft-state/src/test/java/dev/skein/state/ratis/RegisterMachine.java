@@ -32,10 +32,6 @@ final class RegisterMachine implements ReplicatedMachine {
     return values.getOrDefault(key, "");
   }
 
-  long index() {
-    return index;
-  }
-
   int restores() {
     return restores.get();
   }

@@ -158,16 +158,13 @@ final class TestCluster implements AutoCloseable {
   }
 
   Member awaitLeader(String... except) {
-    return awaitLeader(List.of(except));
-  }
-
-  private Member awaitLeader(List<String> except) {
+    List<String> excluded = List.of(except);
     List<Member> found = new ArrayList<>();
     await(
         "a leader",
         () -> {
           members.values().stream()
-              .filter(member -> !except.contains(member.id.id()) && member.node.isLeader())
+              .filter(member -> !excluded.contains(member.id.id()) && member.node.isLeader())
               .forEach(found::add);
           return !found.isEmpty();
         });

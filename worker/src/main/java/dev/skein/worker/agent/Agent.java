@@ -225,13 +225,6 @@ public final class Agent implements AutoCloseable {
     return period != null;
   }
 
-  /// The currently known addresses of the managers, the leader first.
-  public CompletableFuture<List<String>> managers() {
-    var answer = new CompletableFuture<List<String>>();
-    post(() -> answer.complete(finder.addresses()));
-    return answer;
-  }
-
   /// The node's current tasks by id, for display and tests.
   public Map<String, WorkerTask> tasks() {
     return Map.copyOf(tasks);

@@ -397,6 +397,18 @@ final class Lab implements AutoCloseable {
     await(taskId + " is " + state, () -> observed(taskId) == state);
   }
 
+  /// Assigns a new task and waits until it runs.
+  void run(String id, String serviceId, String nodeId) {
+    task(id, serviceId, nodeId);
+    awaitObserved(id, TaskState.TASK_STATE_RUNNING);
+  }
+
+  void awaitReplicas(Worker worker, int count) {
+    await(
+        "the mesh of " + worker.id + " has " + count + " replicas",
+        () -> !worker.mesh.isEmpty() && worker.mesh.getFirst().getEndpointsCount() == count);
+  }
+
   void awaitNode(String nodeId, NodeState state) {
     await(nodeId + " is " + state, () -> stateOf(nodeId) == state);
   }

@@ -1,7 +1,6 @@
 package dev.skein.worker.agent;
 
 import static dev.skein.proto.v1.TaskState.TASK_STATE_COMPLETE;
-import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.Change;
@@ -235,8 +234,7 @@ final class LogsTest {
             "echo first of $SKEIN_TASK_ID; while [ ! -e "
                 + go
                 + " ]; do sleep 0.02; done; echo second of $SKEIN_TASK_ID"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     var client = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, FOLLOW);
     lab.await("the first line", () -> client.texts().contains("first of t1"));
 
@@ -259,8 +257,7 @@ final class LogsTest {
     lab.service("s1", List.of("sh", "-c", "echo of $SKEIN_TASK_ID; sleep 60"));
     lab.task("t1", "s1", "");
     var client = logs("t1", ObjectKind.OBJECT_KIND_TASK, FOLLOW);
-    lab.task("t2", "s1", "w1");
-    lab.awaitObserved("t2", TASK_STATE_RUNNING);
+    lab.run("t2", "s1", "w1");
 
     lab.change(
         Change.newBuilder()

@@ -83,8 +83,7 @@ final class RestartTest {
   void aRestartedAgentAdoptsItsRunningTasks() throws Exception {
     var worker = start();
     lab.service("s1", List.of("sleep", "600"), Lab.ingress(8080, 80));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     var before = lab.taskOf("t1").getStatus();
 
     kill(worker);
@@ -114,8 +113,7 @@ final class RestartTest {
     var go = directory.resolve("go");
     lab.service(
         "s1", List.of("sh", "-c", "while [ ! -e " + go + " ]; do sleep 0.02; done; exit 7"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
 
     kill(worker);
     Files.createFile(go);
@@ -130,8 +128,7 @@ final class RestartTest {
   void aDamagedJournalCostsNoTask() throws Exception {
     var worker = start();
     lab.service("s1", List.of("sleep", "600"), Lab.ingress(8080, 80));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     var before = lab.taskOf("t1").getStatus();
     kill(worker);
 
@@ -174,9 +171,7 @@ final class RestartTest {
     var worker = start();
     lab.service("s1", List.of("sleep", "600"), Lab.ingress(8080, 80));
     lab.task("t1", "s1", "w1");
-    lab.await(
-        "the mesh has it",
-        () -> !worker.mesh.isEmpty() && worker.mesh.getFirst().getEndpointsCount() == 1);
+    lab.awaitReplicas(worker, 1);
     var mesh = worker.mesh;
     lab.leaderless();
     kill(worker);
@@ -192,8 +187,7 @@ final class RestartTest {
   void aTaskThatWasReplacedWhileItsNodeWasAwayIsStoppedOnItsReturn() throws Exception {
     var worker = start();
     lab.service("s1", List.of("sleep", "600"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     kill(worker);
     lab.awaitNode("w1", NodeState.NODE_STATE_DOWN);
     lab.desire("t1", TASK_STATE_SHUTDOWN);
@@ -209,8 +203,7 @@ final class RestartTest {
   void aTaskThatTheManagersForgotIsStoppedAndLeavesNothing() throws Exception {
     var worker = start();
     lab.service("s1", List.of("sleep", "600"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     var pid = pidOf("t1");
     kill(worker);
     lab.remove(Kinds.TASK, "t1");
@@ -228,8 +221,7 @@ final class RestartTest {
   void aRemovedTaskOfAWholeProcessTreeLeavesNoProcess() throws Exception {
     start();
     lab.service("s1", List.of("sh", "-c", "sleep 600 & sleep 600 & wait"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     var main = ProcessHandle.of(pidOf("t1")).orElseThrow();
     lab.await("its children run", () -> main.descendants().count() >= 2);
     var all = main.descendants().toList();

@@ -112,8 +112,7 @@ final class SessionTest {
   void aTaskThatIsToBeRemovedIsStoppedAndThenForgotten() throws Exception {
     var worker = lab.worker("w1", "m1");
     lab.service("s1", List.of("sleep", "60"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
 
     lab.desire("t1", TASK_STATE_REMOVE);
     lab.awaitObserved("t1", TASK_STATE_SHUTDOWN);
@@ -158,9 +157,7 @@ final class SessionTest {
     lab.service("s1", List.of("sleep", "60"), Lab.ingress(8080, 80));
     lab.task("t1", "s1", "w1");
     for (var worker : List.of(first, second)) {
-      lab.await(
-          "the mesh of " + worker.id + " has the replica",
-          () -> !worker.mesh.isEmpty() && worker.mesh.getFirst().getEndpointsCount() == 1);
+      lab.awaitReplicas(worker, 1);
     }
 
     lab.desire("t1", TASK_STATE_SHUTDOWN);
@@ -171,8 +168,7 @@ final class SessionTest {
     }
     first.agent.meshLetGo("t1");
     // A change that goes the same way as the word to stop would, so that it had the time to come.
-    lab.task("t2", "s1", "w1");
-    lab.awaitObserved("t2", TASK_STATE_RUNNING);
+    lab.run("t2", "s1", "w1");
     assertThat(runtimeOf(first).signalled()).isEmpty();
 
     second.agent.meshLetGo("t1");
@@ -186,9 +182,7 @@ final class SessionTest {
     var worker = lab.worker("w1", "m1");
     lab.service("s1", List.of("sleep", "60"), Lab.ingress(8080, 80));
     lab.task("t1", "s1", "w1");
-    lab.await(
-        "the mesh has the replica",
-        () -> !worker.mesh.isEmpty() && worker.mesh.getFirst().getEndpointsCount() == 1);
+    lab.awaitReplicas(worker, 1);
     lab.leaderless();
     lab.await("the session is over", () -> !worker.agent.isConnected());
 
@@ -207,8 +201,7 @@ final class SessionTest {
     lab.lead("m2");
 
     lab.service("s1", List.of("sleep", "60"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
   }
 
   @Test
@@ -216,8 +209,7 @@ final class SessionTest {
     lab.manager("m2");
     var worker = lab.worker("w1", "m1", "m2");
     lab.service("s1", List.of("sleep", "60"));
-    lab.task("t1", "s1", "w1");
-    lab.awaitObserved("t1", TASK_STATE_RUNNING);
+    lab.run("t1", "s1", "w1");
     lab.leaderless();
     lab.await("the session is over", () -> !worker.agent.isConnected());
 
@@ -349,9 +341,7 @@ final class SessionTest {
             lab.store.state().tasks().values().stream()
                 .allMatch(task -> task.getStatus().getState() == TASK_STATE_RUNNING));
     for (var worker : workers) {
-      lab.await(
-          "every mesh has every replica",
-          () -> !worker.mesh.isEmpty() && worker.mesh.getFirst().getEndpointsCount() == 1_000);
+      lab.awaitReplicas(worker, 1_000);
     }
   }
 

@@ -1,5 +1,7 @@
 package dev.skein.worker.agent;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -55,12 +57,7 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   private RunningTask task(String taskId) {
-    var task = tasks.get(taskId);
-    if (task == null) {
-      throw new AssertionError(
-          "task " + taskId + " was not started; started are " + tasks.keySet());
-    }
-    return task;
+    return requireNonNull(tasks.get(taskId), () -> taskId + " is not among " + tasks.keySet());
   }
 
   @Override

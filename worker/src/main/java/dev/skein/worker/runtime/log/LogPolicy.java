@@ -27,12 +27,8 @@ public record LogPolicy(long segmentBytes, int segments) {
     }
     if (segments < MIN_SEGMENTS || segments > MAX_SEGMENTS) {
       throw new IllegalArgumentException(
-          "log file count "
-              + segments
-              + " is not between "
-              + MIN_SEGMENTS
-              + " and "
-              + MAX_SEGMENTS);
+          "log file count %s is not between %s and %s"
+              .formatted(segments, MIN_SEGMENTS, MAX_SEGMENTS));
     }
   }
 

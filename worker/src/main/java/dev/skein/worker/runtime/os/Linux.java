@@ -6,7 +6,6 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.lang.foreign.ValueLayout.JAVA_LONG_UNALIGNED;
 
 import java.io.IOException;
-import java.io.Serial;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -277,7 +276,7 @@ public final class Linux {
 
   /// A system call that returned an error.
   public static final class CallFailed extends IOException {
-    @Serial private final int errno;
+    private final int errno;
 
     CallFailed(String what, int errno) {
       super(what + " failed with errno " + errno);

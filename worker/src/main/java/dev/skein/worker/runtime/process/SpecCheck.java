@@ -99,21 +99,15 @@ final class SpecCheck {
     }
     if (!systemCharset.newEncoder().canEncode(string)) {
       throw new RuntimeRejection(
-          "argument or environment variable \""
-              + shown
-              + "\" cannot be written in "
-              + systemCharset
-              + ": start the daemon with LC_ALL=C.UTF-8");
+          ("argument or environment variable \"%s\" cannot be written in %s: start the daemon"
+                  + " with LC_ALL=C.UTF-8")
+              .formatted(shown, systemCharset));
     }
     var bytes = string.getBytes(systemCharset).length;
     if (bytes > MAX_STRING_BYTES) {
       throw new RuntimeRejection(
-          "argument or environment variable \""
-              + shown
-              + "\" has "
-              + bytes
-              + " bytes; the limit is "
-              + MAX_STRING_BYTES);
+          "argument or environment variable \"%s\" has %s bytes; the limit is %s"
+              .formatted(shown, bytes, MAX_STRING_BYTES));
     }
     return bytes;
   }
@@ -136,13 +130,8 @@ final class SpecCheck {
     for (var feature : features) {
       if (feature.name().equals(name) && !feature.enforced()) {
         throw new RuntimeRejection(
-            name
-                + " of "
-                + value
-                + " "
-                + unit
-                + " cannot be enforced on this node: "
-                + feature.how());
+            "%s of %s %s cannot be enforced on this node: %s"
+                .formatted(name, value, unit, feature.how()));
       }
     }
   }
@@ -183,10 +172,8 @@ final class SpecCheck {
       }
     }
     throw new RuntimeRejection(
-        "command \""
-            + program
-            + "\" was not found in PATH \""
-            + path
-            + "\" on this node; give an absolute path or set PATH with --env");
+        ("command \"%s\" was not found in PATH \"%s\" on this node; give an absolute path or set"
+                + " PATH with --env")
+            .formatted(program, path));
   }
 }

@@ -48,12 +48,8 @@ record Tools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
         .orElseThrow(
             () ->
                 new IOException(
-                    "the process runtime needs "
-                        + name
-                        + ", which is in none of "
-                        + DIRECTORIES
-                        + ": install the package "
-                        + packageName));
+                    "the process runtime needs %s, which is in none of %s: install the package %s"
+                        .formatted(name, DIRECTORIES, packageName)));
   }
 
   /// The first line that a short command prints, or empty.

@@ -53,12 +53,9 @@ public record UserAccount(int uid, int gid, String home, boolean known) {
     var account = new UserAccount(uid, gid, home, entry.isPresent());
     if (self.uid != 0 && (account.uid != self.uid || account.gid != self.gid)) {
       throw new RuntimeRejection(
-          "user \""
-              + user
-              + "\": only a daemon that runs as root can run tasks as another user, and this one"
-              + " runs as uid "
-              + self.uid
-              + "; leave --user out or run the daemon as root");
+          ("user \"%s\": only a daemon that runs as root can run tasks as another user, and this"
+                  + " one runs as uid %s; leave --user out or run the daemon as root")
+              .formatted(user, self.uid));
     }
     return account;
   }
@@ -72,13 +69,8 @@ public record UserAccount(int uid, int gid, String home, boolean known) {
     var entry = entry(database, key);
     if (entry.isEmpty() && !key.matches(NUMBER)) {
       throw new RuntimeRejection(
-          "user \""
-              + user
-              + "\": there is no "
-              + kind
-              + " \""
-              + key
-              + "\" on this node; create it there or use a number");
+          "user \"%s\": there is no %s \"%s\" on this node; create it there or use a number"
+              .formatted(user, kind, key));
     }
     return entry;
   }

@@ -16,17 +16,17 @@ import dev.skein.manager.loop.Planners;
 import dev.skein.manager.member.ManagerRoster;
 import dev.skein.manager.member.MembershipService;
 import dev.skein.manager.member.RoleFollower;
-import dev.skein.manager.rpc.Door;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderRoute;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.stats.ClusterStats;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.RaftStore;
-import dev.skein.state.ratis.Doorman;
+import dev.skein.state.ratis.ConnectionLimiter;
 import dev.skein.state.ratis.RaftListener;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.Keyring;
@@ -78,7 +78,7 @@ public final class ManagerNode implements AutoCloseable {
   private final ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
   private final RaftStore store;
   private final RaftNode raft;
-  private final Door door;
+  private final RpcAcceptor acceptor;
   private final ManagerChannels channels;
   private final LeaderChannel leader;
   private final EventLog events;
@@ -102,7 +102,8 @@ public final class ManagerNode implements AutoCloseable {
         new RaftNode(
             config.raft(), machine, keyring, new Role(), config.random(), config.nanoTime());
     this.store = new RaftStore(raft, machine);
-    this.door = new Door(new Doorman(config.connectionsMax(), config.nanoTime()));
+    this.acceptor =
+        new RpcAcceptor(new ConnectionLimiter(config.connectionsMax(), config.nanoTime()));
     this.channels = new ManagerChannels(config.client());
     this.leader = new LeaderChannel(new LeaderRoute(this::leaderNow), calls, config.nanoTime());
     var ids = new IdSource(config.random());
@@ -174,7 +175,8 @@ public final class ManagerNode implements AutoCloseable {
   private Server serveOthers() throws IOException {
     try {
       return serve(
-          door.guard(NettyServerBuilder.forAddress(config.listen(), config.server()))
+          acceptor
+              .guard(NettyServerBuilder.forAddress(config.listen(), config.server()))
               .maxInboundMessageSize(ManagerChannels.MESSAGE_BYTES_MAX)
               .maxConcurrentCallsPerConnection(CONNECTION_CALLS_MAX)
               .keepAliveTime(IDLE_PROBE_SECONDS, TimeUnit.SECONDS)
@@ -273,7 +275,7 @@ public final class ManagerNode implements AutoCloseable {
     }
     events.close();
     raft.close();
-    door.close();
+    acceptor.close();
     channels.close();
     calls.shutdownNow();
   }

@@ -1,6 +1,6 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Crowd;
+import dev.skein.chaos.lab.ConnectionFlood;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -29,8 +29,8 @@ final class ClientFaults {
   private static Injection hold(Site site) throws IOException {
     // Nothing to undo if this process dies: its connections end with it.
     var deadman = site.arm(List.of());
-    var crowd =
-        Crowd.start(
+    var flood =
+        ConnectionFlood.start(
             site.cluster().network(),
             new InetSocketAddress(site.member().address(), site.number("port")),
             site.number("clients"),
@@ -38,8 +38,8 @@ final class ClientFaults {
     return () -> {
       site.cluster()
           .note(
-              "%d connections were held, and %d refused".formatted(crowd.held(), crowd.refused()));
-      crowd.close();
+              "%d connections were held, and %d refused".formatted(flood.held(), flood.refused()));
+      flood.close();
       deadman.fire();
     };
   }

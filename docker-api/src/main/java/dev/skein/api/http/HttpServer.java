@@ -213,7 +213,7 @@ public final class HttpServer implements AutoCloseable {
     var late =
         connection
             .eventLoop()
-            .schedule(() -> hangUp(connection), REFUSAL_SECONDS, TimeUnit.SECONDS);
+            .schedule(() -> disconnect(connection), REFUSAL_SECONDS, TimeUnit.SECONDS);
     connection
         .closeFuture()
         .addListener(
@@ -224,7 +224,7 @@ public final class HttpServer implements AutoCloseable {
     var _ = connection.writeAndFlush(Unpooled.copiedBuffer(CONNECTIONS_FULL, UTF_8));
   }
 
-  private static void hangUp(Channel connection) {
+  private static void disconnect(Channel connection) {
     var _ = connection.close();
   }
 

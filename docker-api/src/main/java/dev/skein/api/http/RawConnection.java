@@ -101,7 +101,7 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
     inputEnded = true;
     notifyAll();
     if (outputEnded) {
-      hangUp();
+      disconnect();
     }
   }
 
@@ -114,16 +114,16 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
   private synchronized void endOutput() {
     outputEnded = true;
     if (inputEnded) {
-      hangUp();
+      disconnect();
       return;
     }
     channel.config().setAutoRead(true);
     var tls = channel.pipeline().get(SslHandler.class);
     var _ = tls == null ? ((DuplexChannel) channel).shutdownOutput() : tls.closeOutbound();
-    var _ = channel.eventLoop().schedule(this::hangUp, LINGER_SECONDS, TimeUnit.SECONDS);
+    var _ = channel.eventLoop().schedule(this::disconnect, LINGER_SECONDS, TimeUnit.SECONDS);
   }
 
-  private void hangUp() {
+  private void disconnect() {
     var _ = channel.close();
   }
 }

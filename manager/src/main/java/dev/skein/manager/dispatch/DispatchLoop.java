@@ -53,7 +53,7 @@ final class DispatchLoop implements AutoCloseable {
   private final LinkedBlockingQueue<Runnable> queue = new LinkedBlockingQueue<>();
   private final AtomicBoolean commitsNoted = new AtomicBoolean();
   private final Map<Long, AgentStream> streams = new HashMap<>();
-  private final Complaints complaints = new Complaints();
+  private final WarningThrottle throttle = new WarningThrottle();
   private final Thread thread;
   private volatile boolean closing;
 
@@ -242,7 +242,7 @@ final class DispatchLoop implements AutoCloseable {
   }
 
   private void complain(String nodeId, String message) {
-    var line = complaints.line(nodeId, message, clock.instant());
+    var line = throttle.line(nodeId, message, clock.instant());
     if (line != null) {
       LOG.warn("{}", line);
     }

@@ -36,22 +36,22 @@ final class PeerServices implements GrpcServices.Customizer, ServerInterceptor {
 
   private final TermService terms;
   private final @Nullable RaftTls tls;
-  private final @Nullable RaftDoor door;
+  private final @Nullable RaftAcceptor acceptor;
 
   /// Syncs to run before an answer is sent, by method name.
   private final Map<String, Runnable> syncs;
 
   /// @param tls null for plaintext
-  /// @param door null for plaintext
+  /// @param acceptor null for plaintext
   PeerServices(
       VoteDurability votes,
       SealedStateMachine machine,
       TermService terms,
       @Nullable RaftTls tls,
-      @Nullable RaftDoor door) {
+      @Nullable RaftAcceptor acceptor) {
     this.terms = terms;
     this.tls = tls;
-    this.door = door;
+    this.acceptor = acceptor;
     this.syncs =
         Map.of(
             RaftServerProtocolServiceGrpc.getRequestVoteMethod().getFullMethodName(),
@@ -70,7 +70,7 @@ final class PeerServices implements GrpcServices.Customizer, ServerInterceptor {
         .addService(terms.definition())
         .intercept(this)
         .keepAliveTime(RaftLimits.IDLE_PROBE.toSeconds(), TimeUnit.SECONDS);
-    return door == null ? builder : door.guard(builder);
+    return acceptor == null ? builder : acceptor.guard(builder);
   }
 
   @Override

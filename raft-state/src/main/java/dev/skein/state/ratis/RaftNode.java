@@ -66,7 +66,7 @@ public final class RaftNode implements AutoCloseable {
   private volatile @Nullable StoredMark mark;
   private volatile @Nullable VoteDurability votes;
   private volatile @Nullable TermService terms;
-  private volatile @Nullable RaftDoor door;
+  private volatile @Nullable RaftAcceptor acceptor;
   private volatile @Nullable RaftServer server;
   private volatile @Nullable Membership membership;
   private volatile RaftServer.@Nullable Division division;
@@ -124,11 +124,11 @@ public final class RaftNode implements AutoCloseable {
           new TermService(
               config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
       terms = asking;
-      RaftDoor guarding =
+      RaftAcceptor guarding =
           config.tls() == null
               ? null
-              : new RaftDoor(new Doorman(RaftLimits.CONNECTIONS_MAX, nanoTime));
-      door = guarding;
+              : new RaftAcceptor(new ConnectionLimiter(RaftLimits.CONNECTIONS_MAX, nanoTime));
+      acceptor = guarding;
       RaftServer built =
           RaftServer.newBuilder()
               .setServerId(self)
@@ -403,7 +403,7 @@ public final class RaftNode implements AutoCloseable {
     if (asking != null) {
       asking.close();
     }
-    RaftDoor guarding = door;
+    RaftAcceptor guarding = acceptor;
     if (guarding != null) {
       guarding.close();
     }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Limits a node's warnings to one log line a minute, with the number of those left out before it.
 /// Not thread-safe.
-final class Complaints {
+final class WarningThrottle {
 
   /// Minimum time between two lines about a node.
   static final Duration PAUSE = Duration.ofMinutes(1);

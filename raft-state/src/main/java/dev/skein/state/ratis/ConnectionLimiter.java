@@ -19,9 +19,9 @@ import org.slf4j.LoggerFactory;
 /// also limit the rate of handshakes. A connection with a member's certificate moves from its
 /// address's places to the member's, so that strangers do not use up places of members at the same
 /// address. Thread-safe.
-public final class Doorman {
+public final class ConnectionLimiter {
 
-  private static final Logger LOG = LoggerFactory.getLogger(Doorman.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimiter.class);
   private static final long WARN_NANOS_MIN = Duration.ofSeconds(10).toNanos();
 
   /// Longest handshake; a slower one is aborted.
@@ -62,7 +62,7 @@ public final class Doorman {
 
   /// @param placesMax most connections at once; each uses a file descriptor
   /// @param nanoTime monotonic clock in nanoseconds
-  public Doorman(int placesMax, LongSupplier nanoTime) {
+  public ConnectionLimiter(int placesMax, LongSupplier nanoTime) {
     this.placesMax = placesMax;
     this.strangersMax = Math.min(STRANGERS_PLACES, placesMax - placesMax / 4);
     this.nanoTime = nanoTime;
@@ -73,7 +73,7 @@ public final class Doorman {
     private final InetAddress address;
     private final boolean stranger;
     private final long youngUntil;
-    // Guarded by the doorman.
+    // Guarded by the limiter.
     private @Nullable String member;
     private boolean young = true;
     private boolean left;

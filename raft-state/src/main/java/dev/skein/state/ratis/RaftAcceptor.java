@@ -17,25 +17,25 @@ import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslHandler;
 import org.apache.ratis.util.NettyUtils;
 import org.jspecify.annotations.Nullable;
 
-/// Accepts connections to the Raft port: asks a [Doorman] before spending anything on them, and
-/// closes those that do not finish their handshake in time. The RPC port has its own version of
-/// this, for another copy of Netty.
+/// Accepts connections to the Raft port: asks a [ConnectionLimiter] before spending anything on
+/// them, and closes those that do not finish their handshake in time. The RPC port has its own
+/// version of this, for another copy of Netty.
 ///
 /// Incoming connections have their own threads; outgoing ones use Ratis'.
-final class RaftDoor implements AutoCloseable {
+final class RaftAcceptor implements AutoCloseable {
 
   private static final int THREADS = 2;
   private static final long CLOSE_MS = 1_000;
 
-  private final Doorman doorman;
+  private final ConnectionLimiter limiter;
   private final EventLoopGroup accepting = NettyUtils.newEventLoopGroup("raft-accept", 1, true);
   private final EventLoopGroup serving = NettyUtils.newEventLoopGroup("raft-serve", THREADS, true);
 
-  RaftDoor(Doorman doorman) {
-    this.doorman = doorman;
+  RaftAcceptor(ConnectionLimiter limiter) {
+    this.limiter = limiter;
   }
 
-  /// Installs this door in a server, which must use TLS.
+  /// Installs this acceptor in a server, which must use TLS.
   NettyServerBuilder guard(NettyServerBuilder server) {
     var listeners = new ReflectiveChannelFactory<>(NettyUtils.getServerChannelClass(accepting));
     return server
@@ -44,7 +44,7 @@ final class RaftDoor implements AutoCloseable {
         .channelFactory(
             () -> {
               var listener = listeners.newChannel();
-              listener.pipeline().addLast(new Entrance());
+              listener.pipeline().addLast(new AcceptHandler());
               return listener;
             });
   }
@@ -56,20 +56,20 @@ final class RaftDoor implements AutoCloseable {
     var _ = serving.shutdownGracefully(0, CLOSE_MS, MILLISECONDS);
   }
 
-  private final class Entrance extends ChannelInboundHandlerAdapter {
+  private final class AcceptHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object accepted) {
       var connection = (Channel) accepted;
       // The address is null if the connection has already ended.
       var place =
           connection.remoteAddress() instanceof InetSocketAddress from
-              ? doorman.enter(from.getAddress())
+              ? limiter.enter(from.getAddress())
               : null;
       if (place == null) {
         connection.unsafe().closeForcibly();
         return;
       }
-      var _ = connection.closeFuture().addListener(ended -> doorman.leave(place));
+      var _ = connection.closeFuture().addListener(ended -> limiter.leave(place));
       connection.pipeline().addLast(new Handshake(place));
       context.fireChannelRead(accepted);
     }
@@ -77,16 +77,16 @@ final class RaftDoor implements AutoCloseable {
 
   /// Watches one connection until the handshake identifies its peer.
   private final class Handshake extends ChannelInboundHandlerAdapter {
-    private final Doorman.Place place;
+    private final ConnectionLimiter.Place place;
     private @Nullable Future<?> late;
 
-    private Handshake(Doorman.Place place) {
+    private Handshake(ConnectionLimiter.Place place) {
       this.place = place;
     }
 
     @Override
     public void channelRegistered(ChannelHandlerContext context) {
-      late = closeAfter(Doorman.HANDSHAKE, context.channel());
+      late = closeAfter(ConnectionLimiter.HANDSHAKE, context.channel());
       context.fireChannelRegistered();
     }
 
@@ -113,11 +113,11 @@ final class RaftDoor implements AutoCloseable {
       }
       try {
         var shown = (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
-        if (!doorman.welcome(place, shown.getSubjectX500Principal().getName())) {
+        if (!limiter.welcome(place, shown.getSubjectX500Principal().getName())) {
           disconnect(connection);
         }
       } catch (SSLPeerUnverifiedException stranger) {
-        var _ = closeAfter(Doorman.VISIT, connection);
+        var _ = closeAfter(ConnectionLimiter.VISIT, connection);
       }
     }
 

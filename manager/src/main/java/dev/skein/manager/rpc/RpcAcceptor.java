@@ -2,7 +2,7 @@ package dev.skein.manager.rpc;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.skein.state.ratis.Doorman;
+import dev.skein.state.ratis.ConnectionLimiter;
 import io.grpc.netty.NettyServerBuilder;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -21,21 +21,21 @@ import java.util.concurrent.Future;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 
-/// Limits incoming connections from other nodes. A [Doorman] admits each connection before anything
-/// is spent on it, and a connection that doesn't finish its TLS handshake in time is closed. Raft's
-/// port has the same for its own copy of Netty.
+/// Limits incoming connections from other nodes. A [ConnectionLimiter] admits each connection
+/// before anything is spent on it, and a connection that doesn't finish its TLS handshake in time
+/// is closed. Raft's port has the same for its own copy of Netty.
 ///
 /// A separate thread accepts connections, so that refused ones don't slow down the others.
-public final class Door implements AutoCloseable {
+public final class RpcAcceptor implements AutoCloseable {
 
   private static final long CLOSE_MS = 1_000;
 
-  private final Doorman doorman;
+  private final ConnectionLimiter limiter;
   private final EventLoopGroup accepting = group("rpc-accept", 1);
   private final EventLoopGroup serving = group("rpc", 0);
 
-  public Door(Doorman doorman) {
-    this.doorman = doorman;
+  public RpcAcceptor(ConnectionLimiter limiter) {
+    this.limiter = limiter;
   }
 
   /// @param threads 0 for Netty's default, which depends on the number of CPUs
@@ -44,7 +44,7 @@ public final class Door implements AutoCloseable {
         threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
   }
 
-  /// Routes a server's connections through this door. The server must use TLS.
+  /// Routes a server's connections through this acceptor. The server must use TLS.
   public NettyServerBuilder guard(NettyServerBuilder server) {
     return server
         .bossEventLoopGroup(accepting)
@@ -54,7 +54,7 @@ public final class Door implements AutoCloseable {
 
   private ServerChannel listener() {
     var listener = new NioServerSocketChannel();
-    listener.pipeline().addLast(new Entrance());
+    listener.pipeline().addLast(new AcceptHandler());
     return listener;
   }
 
@@ -65,37 +65,37 @@ public final class Door implements AutoCloseable {
     var _ = serving.shutdownGracefully(0, CLOSE_MS, MILLISECONDS);
   }
 
-  private final class Entrance extends ChannelInboundHandlerAdapter {
+  private final class AcceptHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object accepted) {
       var connection = (Channel) accepted;
       // The address is null if the connection has already closed.
       var place =
           connection.remoteAddress() instanceof InetSocketAddress from
-              ? doorman.enter(from.getAddress())
+              ? limiter.enter(from.getAddress())
               : null;
       if (place == null) {
         connection.unsafe().closeForcibly();
         return;
       }
-      connection.closeFuture().addListener(ended -> doorman.leave(place));
+      connection.closeFuture().addListener(ended -> limiter.leave(place));
       connection.pipeline().addLast(new Handshake(place));
       context.fireChannelRead(accepted);
     }
   }
 
-  /// Enforces the handshake timeout of a connection, then tells the doorman its peer.
+  /// Enforces the handshake timeout of a connection, then tells the limiter its peer.
   private final class Handshake extends ChannelInboundHandlerAdapter {
-    private final Doorman.Place place;
+    private final ConnectionLimiter.Place place;
     private @Nullable Future<?> late;
 
-    private Handshake(Doorman.Place place) {
+    private Handshake(ConnectionLimiter.Place place) {
       this.place = place;
     }
 
     @Override
     public void channelRegistered(ChannelHandlerContext context) {
-      late = closeAfter(Doorman.HANDSHAKE, context.channel());
+      late = closeAfter(ConnectionLimiter.HANDSHAKE, context.channel());
       context.fireChannelRegistered();
     }
 
@@ -121,11 +121,11 @@ public final class Door implements AutoCloseable {
       }
       try {
         var shown = (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
-        if (!doorman.welcome(place, shown.getSubjectX500Principal().getName())) {
+        if (!limiter.welcome(place, shown.getSubjectX500Principal().getName())) {
           disconnect(connection);
         }
       } catch (SSLPeerUnverifiedException stranger) {
-        var _ = closeAfter(Doorman.VISIT, connection);
+        var _ = closeAfter(ConnectionLimiter.VISIT, connection);
       }
     }
 

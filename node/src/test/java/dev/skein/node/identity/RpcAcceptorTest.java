@@ -3,8 +3,8 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.auth.CallerInterceptor;
-import dev.skein.manager.rpc.Door;
-import dev.skein.state.ratis.Doorman;
+import dev.skein.manager.rpc.RpcAcceptor;
+import dev.skein.state.ratis.ConnectionLimiter;
 import io.grpc.Grpc;
 import io.grpc.Server;
 import io.grpc.netty.NettyServerBuilder;
@@ -21,15 +21,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// A port that strangers knock at without end.
-final class DoorTest {
+final class RpcAcceptorTest {
 
   private static final Instant NOW = Instant.parse("2026-01-01T00:00:00Z");
   private static final int KNOCKS = 1_000;
   private static final int PATIENCE_MS = 60_000;
 
   private final TestAuthority authority = new TestAuthority("c1", NOW);
-  private final Doorman doorman = new Doorman(10_000, () -> 0);
-  private final Door door = new Door(doorman);
+  private final ConnectionLimiter limiter = new ConnectionLimiter(10_000, () -> 0);
+  private final RpcAcceptor acceptor = new RpcAcceptor(limiter);
   private final List<Socket> knocks = new ArrayList<>();
   private Server server;
 
@@ -37,7 +37,8 @@ final class DoorTest {
   void serve() throws IOException {
     var tls = new NodeTls(authority.manager("m1"), () -> NOW);
     server =
-        door.guard(
+        acceptor
+            .guard(
                 NettyServerBuilder.forAddress(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                     tls.serverCredentials()))
@@ -53,7 +54,7 @@ final class DoorTest {
       knock.close();
     }
     server.shutdownNow();
-    door.close();
+    acceptor.close();
   }
 
   @Test
@@ -72,7 +73,7 @@ final class DoorTest {
       assertThat(Echo.call(member)).startsWith("w1");
       // The last of them was refused at once.
       assertThat(isClosed(knocks.getLast())).isTrue();
-      assertThat(doorman.refused()).isGreaterThan(KNOCKS / 2);
+      assertThat(limiter.refused()).isGreaterThan(KNOCKS / 2);
       assertThat(Echo.call(member)).startsWith("w1");
     } finally {
       member.shutdownNow();

@@ -20,7 +20,7 @@ import java.util.concurrent.locks.LockSupport;
 ///
 /// Thread-safe.
 @RealTime
-public final class Crowd implements AutoCloseable {
+public final class ConnectionFlood implements AutoCloseable {
 
   /// Connections to open before looking for ended ones.
   private static final int OPENED_AT_ONCE = 20;
@@ -36,12 +36,13 @@ public final class Crowd implements AutoCloseable {
   private final AtomicInteger refused = new AtomicInteger();
   private volatile boolean stopped;
 
-  private Crowd(Optional<Path> network, InetSocketAddress address, int clients, Duration atMost) {
+  private ConnectionFlood(
+      Optional<Path> network, InetSocketAddress address, int clients, Duration atMost) {
     this.address = address;
     this.clients = clients;
     endNanos = System.nanoTime() + atMost.toNanos();
     // Only a platform thread can enter a network namespace.
-    thread = Thread.ofPlatform().daemon().name("crowd").unstarted(() -> run(network));
+    thread = Thread.ofPlatform().daemon().name("flood").unstarted(() -> run(network));
   }
 
   /// Starts to connect.
@@ -49,11 +50,11 @@ public final class Crowd implements AutoCloseable {
   /// @param network file of the clients' network namespace, if it is not this process's own
   /// @param clients number of connections to hold
   /// @param atMost time after which the connections end by themselves
-  public static Crowd start(
+  public static ConnectionFlood start(
       Optional<Path> network, InetSocketAddress address, int clients, Duration atMost) {
-    var crowd = new Crowd(network, address, clients, atMost);
-    crowd.thread.start();
-    return crowd;
+    var flood = new ConnectionFlood(network, address, clients, atMost);
+    flood.thread.start();
+    return flood;
   }
 
   /// The number of open connections.
@@ -87,7 +88,7 @@ public final class Crowd implements AutoCloseable {
         held.set(0);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException("the crowd is gone", e);
+      throw new UncheckedIOException("the flood is gone", e);
     }
   }
 
@@ -97,7 +98,7 @@ public final class Crowd implements AutoCloseable {
       try {
         channel = SocketChannel.open();
       } catch (IOException e) {
-        // This process can open no more files: the crowd is at its maximum.
+        // This process can open no more files: the flood is at its maximum.
         refused.incrementAndGet();
         return;
       }

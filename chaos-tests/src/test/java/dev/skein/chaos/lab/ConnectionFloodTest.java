@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-class CrowdTest {
+class ConnectionFloodTest {
 
   private static final InetAddress NODE = InetAddress.ofLiteral("127.0.0.2");
 
@@ -35,10 +35,10 @@ class CrowdTest {
       mesh.apply(
           new EndpointTable(
               List.of(new PublishedPort("web", port, Protocol.PROTOCOL_TCP, List.of(endpoint)))));
-      try (var crowd =
-          Crowd.start(
+      try (var flood =
+          ConnectionFlood.start(
               Optional.empty(), new InetSocketAddress(NODE, port), 1_000, Duration.ofMinutes(1))) {
-        Await.until("some are refused", SOON, () -> assertThat(crowd.refused()).isGreaterThan(10));
+        Await.until("some are refused", SOON, () -> assertThat(flood.refused()).isGreaterThan(10));
         Await.until("the port is full", SOON, () -> assertThat(open(mesh)).isEqualTo(88));
       }
       Await.until("all are gone", SOON, () -> assertThat(open(mesh)).isZero());

@@ -64,7 +64,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// Tries what the machine can do and reads what an earlier daemon left. Call [#adopt] for each
   /// running task, then [#start].
   ///
-  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's
+  /// @param wireGuard a program that implements WireGuard in user space; empty to choose one
   /// @param nanoTime a monotonic clock in nanoseconds
   public NodeNetworks(
       Underlay node, String wireGuard, HostTaskNetwork hostPorts, LongSupplier nanoTime)
@@ -73,7 +73,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.hostPorts = hostPorts;
     this.nanoTime = nanoTime;
     support = Support.of(node, wireGuard);
-    fabric = new Fabric(node, wireGuard, () -> table);
+    fabric = new Fabric(node, support.wireGuard(), () -> table);
     if (Files.isReadable(node.directory())) {
       table = fabric.recover();
       unclaimed.addAll(fabric.sandboxes().keySet());

@@ -33,7 +33,7 @@ final class SecurityAsRootTest {
     hosts.network("plain", "10.0.1.0/24");
     hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
     var one = hosts.host("wireguard-go");
-    var two = hosts.host("wireguard-go");
+    var two = hosts.host();
     var plain = one.task("a", "plain", "10.0.1.2/24");
     var safe = one.task("b", "safe", "10.0.2.2/24");
     two.task("postcard", "plain", "10.0.1.3/24");

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import java.time.Duration;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Defaults for unset fields: specs are stored as users wrote them. Most values are Docker's; the
@@ -67,6 +68,8 @@ public final class Defaults {
 
   public static final String PROCESS_IMAGE = "skein/process";
 
+  private static final Set<String> PROBE_KINDS = Set.of("CMD", "CMD-SHELL", "HTTP", "TCP");
+
   private Defaults() {}
 
   public static RestartCondition restartCondition(RestartPolicy policy) {
@@ -105,7 +108,7 @@ public final class Defaults {
   /// Whether the spec has a health check, which its tasks must pass before they are RUNNING.
   public static boolean hasHealthcheck(ContainerSpec spec) {
     var check = spec.getHealthcheck();
-    return check.getTestCount() > 0 && !check.getTest(0).equals("NONE");
+    return check.getTestCount() > 0 && PROBE_KINDS.contains(check.getTest(0));
   }
 
   /// A health check with defaults for fields that are unset or 0, as in Docker. Agents apply the

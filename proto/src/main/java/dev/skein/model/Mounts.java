@@ -54,6 +54,11 @@ public final class Mounts {
     return !driver.isEmpty() && !driver.equals(DRIVER);
   }
 
+  /// Whether a bind's source is where Docker keeps its containers. Monitoring agents bind that.
+  public static boolean isDockersData(String source) {
+    return source.matches("/var/lib/docker(/containers)?/?");
+  }
+
   /// Checks a volume's name.
   public static void checkName(String name) {
     require(

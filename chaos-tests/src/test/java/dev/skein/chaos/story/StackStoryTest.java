@@ -209,6 +209,7 @@ final class StackStoryTest {
                 "cmp /rules '/rootfs%s' && echo same".formatted(file("forward.sh"))))
         .isEqualTo("same");
     assertThat(in("proxy_proxy", "stat -c %F /var/run/docker.sock")).isEqualTo("socket");
+    assertThat(in("proxy_proxy", "echo ${PORT-unset}")).isEqualTo("unset");
     var options =
         "id -u; ulimit -n; sysctl -n net.core.somaxconn; grep -c legacy /etc/hosts; touch"
             + " /scratch/a && ! touch /tmp/a";

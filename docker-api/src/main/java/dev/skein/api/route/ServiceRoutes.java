@@ -147,6 +147,9 @@ final class ServiceRoutes {
         job.setTotalCompletions(Defaults.totalCompletions(spec));
         if (Defaults.maxConcurrent(spec) > 0) {
           job.setMaxConcurrent(Defaults.maxConcurrent(spec));
+        } else if (job.getTotalCompletions() == 0) {
+          // A stack file's `replicas: 0` sets both. The job must run when it is scaled.
+          job.clearMaxConcurrent();
         }
       }
       case GLOBAL, GLOBAL_JOB -> {}

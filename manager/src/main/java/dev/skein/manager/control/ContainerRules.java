@@ -57,6 +57,10 @@ final class ContainerRules {
         mount.getVolumeOptionsBuilder().clearDriverConfig();
       }
     }
+    if (task.getResources().getLimits().getPids() == -1) {
+      // Docker's other way to write "unlimited".
+      task.getResourcesBuilder().getLimitsBuilder().clearPids();
+    }
     if (task.getLogDriver().getSerializedSize() == 0) {
       task.clearLogDriver();
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.control;
 import static dev.skein.manager.control.Rejection.invalid;
 
 import dev.skein.manager.plan.TaskContent;
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.ServiceSpec;
@@ -18,10 +19,12 @@ final class HealthcheckRules {
 
   private HealthcheckRules() {}
 
-  /// A container may leave the test to its image.
+  /// A container may leave the test to its image. As in Docker, its test of an unknown kind is
+  /// none.
   static void check(ServiceSpec spec) throws Rejection {
-    var check = spec.getTaskTemplate().getContainerSpec().getHealthcheck();
-    if (check.getTestCount() == 0 && !TaskContent.isProcess(spec.getTaskTemplate())) {
+    var container = spec.getTaskTemplate().getContainerSpec();
+    var check = container.getHealthcheck();
+    if (!Defaults.hasHealthcheck(container) && !TaskContent.isProcess(spec.getTaskTemplate())) {
       checkTimes(check);
     } else {
       check(check, spec.getEndpointSpec());

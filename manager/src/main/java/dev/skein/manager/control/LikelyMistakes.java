@@ -1,10 +1,15 @@
 package dev.skein.manager.control;
 
+import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Mounts;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -28,11 +33,35 @@ final class LikelyMistakes {
     if (spec.getRollbackConfig().getFailureAction() == FailureAction.FAILURE_ACTION_ROLLBACK) {
       warnings.add("a rollback that fails is paused, not rolled back");
     }
-    var test = task.getContainerSpec().getHealthcheck().getTestList();
+    inHealthcheck(task.getContainerSpec(), warnings);
+    inFiles(task, warnings);
+    task.getNetworksList().forEach(network -> inNetwork(network, warnings));
+    return warnings;
+  }
+
+  private static void inHealthcheck(ContainerSpec container, List<String> warnings) {
+    var test = container.getHealthcheck().getTestList();
     if (test.size() > 2 && test.getFirst().equals("CMD-SHELL")) {
       warnings.add(
           "the health check runs only the first text after CMD-SHELL: write one line, or use CMD");
     }
+    if (!test.isEmpty() && !test.getFirst().equals("NONE") && !Defaults.hasHealthcheck(container)) {
+      warnings.add("the health check never runs: begin its test with CMD or CMD-SHELL");
+    }
+  }
+
+  private static void inNetwork(NetworkAttachmentConfig network, List<String> warnings) {
+    for (var alias : network.getAliasesList()) {
+      if (!Networks.isName(alias)) {
+        warnings.add("the alias '" + alias + "' has no effect: it is no DNS name");
+      }
+    }
+    for (var option : network.getDriverOptsMap().keySet()) {
+      warnings.add("the network option " + option + " has no effect");
+    }
+  }
+
+  private static void inFiles(TaskSpec task, List<String> warnings) {
     for (var file : FileReference.of(task)) {
       if (file.file().getMode() > file.mode()) {
         warnings.add(
@@ -46,8 +75,11 @@ final class LikelyMistakes {
             "volume driver '%s' is not supported: there are no plugins, so nodes can't create the volume"
                 .formatted(driver));
       }
+      if (Mounts.isDockersData(mount.getSource())) {
+        warnings.add(
+            mount.getSource() + " has no files or logs of Skein's containers: use the socket");
+      }
     }
-    return warnings;
   }
 
   private static boolean isBelow(long limit, long reservation) {

@@ -57,23 +57,11 @@ final class ServiceNetworks {
     if (count > 1 && (name.equals(Networks.HOST) || name.equals(Networks.NONE))) {
       throw invalid("network %s cannot be combined with other networks", name);
     }
-    if (config.getDriverOptsCount() > 0) {
-      throw invalid(
-          "network %s takes no driver options from a service: leave out %s",
-          name, config.getDriverOptsMap().keySet());
-    }
     if (config.getAliasesCount() > 0 && Networks.isLocal(name)) {
       throw invalid("network %s has no aliases: only overlay networks do", name);
     }
     if (config.getAliasesCount() > ALIASES_MAX) {
       throw invalid("%d aliases exceed the limit of %d", config.getAliasesCount(), ALIASES_MAX);
-    }
-    for (var alias : config.getAliasesList()) {
-      if (!Networks.isName(alias)) {
-        throw invalid(
-            "invalid alias '%s' in network %s: use 1 to 253 of a-z, A-Z, 0-9, '-', '_' and '.'",
-            alias, name);
-      }
     }
   }
 

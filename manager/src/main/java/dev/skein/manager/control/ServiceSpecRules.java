@@ -6,9 +6,9 @@ import static dev.skein.manager.control.Rejection.invalid;
 import dev.skein.manager.cron.CronException;
 import dev.skein.manager.cron.CronSchedule;
 import dev.skein.manager.plan.Endpoints;
-import dev.skein.manager.plan.Jobs;
 import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.template.TaskTemplates;
+import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.template.TemplateException;
 import dev.skein.proto.v1.EndpointMode;
@@ -153,10 +153,10 @@ final class ServiceSpecRules {
 
   private void checkJob(ServiceSpec spec) throws Rejection {
     var job = spec.getMode().getReplicatedJob();
-    if (!Jobs.isSuspended(spec)) {
-      checkJobCount("replicas", job.hasTotalCompletions(), job.getTotalCompletions());
-    }
-    checkJobCount("max-concurrent", job.hasMaxConcurrent(), job.getMaxConcurrent());
+    // A job of 0 replicas waits until somebody scales it.
+    var least = Defaults.totalCompletions(spec) == 0 ? 0 : 1;
+    checkJobCount("replicas", job.hasTotalCompletions(), job.getTotalCompletions(), least);
+    checkJobCount("max-concurrent", job.hasMaxConcurrent(), job.getMaxConcurrent(), least);
     if (spec.hasUpdateConfig() || spec.hasRollbackConfig()) {
       throw invalid(
           "update and rollback configuration is not supported for jobs: an update of %s runs it"
@@ -170,8 +170,8 @@ final class ServiceSpecRules {
     }
   }
 
-  private void checkJobCount(String which, boolean given, long count) throws Rejection {
-    if (given && (count < 1 || count > limits.replicasMax())) {
+  private void checkJobCount(String which, boolean given, long count, int least) throws Rejection {
+    if (given && (count < least || count > limits.replicasMax())) {
       throw invalid(
           "%s %s of a job must be between 1 and %d",
           which, Long.toUnsignedString(count), limits.replicasMax());

@@ -1,11 +1,14 @@
 package dev.skein.manager.network;
 
 import dev.skein.manager.network.NetworkMembers.MemberKey;
+import dev.skein.manager.plan.Lineage;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkService;
 import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -20,6 +23,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Tells each node of its peers and of the networks in which it has an endpoint: everything at
 /// first, then the changes. A commit costs its changed members times the nodes of their networks.
@@ -36,6 +40,7 @@ public final class NetworkFeed {
   // What the rosters hold for each service, and for each task or node.
   private final Map<String, Map<MemberKey, NetworkService>> services = new HashMap<>();
   private final Map<String, Map<MemberKey, NetworkEndpoint>> endpoints = new HashMap<>();
+  private Map<String, NetworkPeer> peers = Map.of();
   private ClusterState state;
 
   private static final class Subscriber {
@@ -54,6 +59,7 @@ public final class NetworkFeed {
   /// Starts over from a state, without subscribers.
   public void reset(ClusterState from) {
     state = from;
+    peers = NetworkMembers.peers(state);
     Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
     state.services().keys().forEach(this::refreshService);
     new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
@@ -74,12 +80,7 @@ public final class NetworkFeed {
         .setComplete(true)
         .setDataPathPort(NetworkCatalog.dataPathPort(state))
         .setIngress(ingress(state));
-    for (var node : state.nodes().values()) {
-      var peer = NetworkMembers.peer(node);
-      if (peer != null) {
-        update(nodeId).room(peer.getSerializedSize()).addPeers(peer);
-      }
-    }
+    peers.keySet().forEach(id -> tellPeer(nodeId, id));
     rosters.forEach((id, roster) -> tell(nodeId, id, roster));
     flush();
   }
@@ -119,16 +120,21 @@ public final class NetworkFeed {
   public void committed(Commit commit) {
     state = commit.after();
     var hasSettings = false;
+    var hasPeers = false;
     for (var change : commit.changes()) {
       if (change.object() instanceof Task task) {
         refresh(task);
       } else if (change.is(Kinds.SERVICE)) {
         refreshService(change.id());
       } else if (change.is(Kinds.NODE)) {
-        refreshNode(commit.before(), change.id());
+        refreshNode(change.id());
+        hasPeers |= changesPeers(commit.before().node(change.id()), state.node(change.id()));
       } else {
         hasSettings |= change.is(Kinds.NETWORK) || change.is(Kinds.CLUSTER);
       }
+    }
+    if (hasPeers) {
+      refreshPeers();
     }
     if (hasSettings && !ingress(commit.before()).equals(ingress(state))) {
       var ingress = ingress(state);
@@ -141,21 +147,32 @@ public final class NetworkFeed {
     return Objects.requireNonNullElse(NetworkCatalog.ingress(state), Network.getDefaultInstance());
   }
 
-  private void refreshNode(ClusterState before, String id) {
+  private void refreshNode(String id) {
     refreshHolder(id);
     if (!rosters.isEmpty()) {
       state.tasksOfNode(id).forEach(this::refresh);
     }
-    var peer = NetworkMembers.peer(state.node(id));
-    if (Objects.equals(peer, NetworkMembers.peer(before.node(id)))) {
-      return;
+  }
+
+  private static boolean changesPeers(@Nullable Node before, @Nullable Node after) {
+    return !Objects.equals(NetworkMembers.peer(before), NetworkMembers.peer(after))
+        || (before != null && after != null && Lineage.isDown(before) != Lineage.isDown(after));
+  }
+
+  private void refreshPeers() {
+    var before = peers;
+    peers = NetworkMembers.peers(state);
+    for (var id : differences(before, peers)) {
+      subscribers.keySet().forEach(nodeId -> tellPeer(nodeId, id));
     }
-    for (var nodeId : subscribers.keySet()) {
-      if (peer == null) {
-        update(nodeId).room(id.length()).addRemovedPeers(id);
-      } else {
-        update(nodeId).room(peer.getSerializedSize()).addPeers(peer);
-      }
+  }
+
+  private void tellPeer(String nodeId, String peerId) {
+    var peer = peers.get(peerId);
+    if (peer == null) {
+      update(nodeId).room(peerId.length()).addRemovedPeers(peerId);
+    } else {
+      update(nodeId).room(peer.getSerializedSize()).addPeers(peer);
     }
   }
 
@@ -182,7 +199,10 @@ public final class NetworkFeed {
   /// Replaces an object's members, and returns those that came, went or changed.
   private static <M> Set<MemberKey> replace(
       Map<String, Map<MemberKey, M>> all, String id, Map<MemberKey, M> after) {
-    var before = after.isEmpty() ? all.remove(id) : all.put(id, after);
+    return differences(after.isEmpty() ? all.remove(id) : all.put(id, after), after);
+  }
+
+  private static <K, V> Set<K> differences(@Nullable Map<K, V> before, Map<K, V> after) {
     var keys = new HashSet<>(after.keySet());
     if (before != null) {
       keys.addAll(before.keySet());

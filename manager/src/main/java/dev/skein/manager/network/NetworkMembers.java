@@ -5,6 +5,7 @@ import dev.skein.manager.plan.Slot;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.template.TaskTemplates;
 import dev.skein.model.Networks;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkAttachment;
@@ -17,10 +18,15 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Describes services, tasks, containers and nodes as members of networks. Pure functions of the
@@ -49,7 +55,7 @@ public final class NetworkMembers {
           NetworkService.newBuilder()
               .setServiceId(id)
               .addNames(service.getSpec().getName())
-              .addAllNames(joined.getAliasesList())
+              .addAllNames(joined.getAliasesList().stream().filter(Networks::isName).toList())
               .addAllPorts(service.getEndpoint().getPortsList());
       for (var ip : service.getEndpoint().getVirtualIpsList()) {
         if (ip.getNetworkId().equals(joined.getTarget())) {
@@ -121,6 +127,41 @@ public final class NetworkMembers {
     endpoint.setNodeId(node.getId()).setNodeAddr(dataPathAddr(node));
     attachment.getAddressesList().forEach(each -> endpoint.addAddresses(Networks.bare(each)));
     members.put(new MemberKey(attachment.getNetworkId(), endpoint.getId()), endpoint.build());
+  }
+
+  /// The nodes that take part in overlay networks, by id. WireGuard gives an address to the last
+  /// key that names it, and nodes report both themselves. So a node's key is left out while another
+  /// node that is not down has the same address or key: its successor, or an impostor.
+  static Map<String, NetworkPeer> peers(ClusterState state) {
+    var peers = new TreeMap<String, NetworkPeer>();
+    var claimants = new HashMap<Object, Set<String>>();
+    for (var node : state.nodes().values()) {
+      var peer = peer(node);
+      if (peer != null) {
+        peers.put(node.getId(), peer);
+        if (!Lineage.isDown(node)) {
+          claims(peer)
+              .forEach(
+                  claim ->
+                      claimants.computeIfAbsent(claim, _ -> new HashSet<>()).add(node.getId()));
+        }
+      }
+    }
+    peers.replaceAll(
+        (id, peer) ->
+            claims(peer)
+                    .flatMap(claim -> claimants.getOrDefault(claim, Set.of()).stream())
+                    .allMatch(id::equals)
+                ? peer
+                : peer.toBuilder().clearWireguardKey().build());
+    return peers;
+  }
+
+  private static Stream<Object> claims(NetworkPeer peer) {
+    return peer.getWireguardKey().isEmpty()
+        ? Stream.empty()
+        : Stream.concat(
+            Stream.of(peer.getWireguardKey()), NumericAddress.parse(peer.getAddr()).stream());
   }
 
   /// Null if the node takes no part in overlay networks.

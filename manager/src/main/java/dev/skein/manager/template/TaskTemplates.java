@@ -37,6 +37,10 @@ public final class TaskTemplates {
   private static final Pattern LABEL =
       Pattern.compile("\\{\\{\\s*\\.Service\\.Labels\\.([^\\s|(`{}]+)\\s*}}");
 
+  /// None of these loops or makes a text longer, so they cost the leader little for each task.
+  private static final Set<String> OPERATIONS =
+      Set.of("index", "if", "else", "end", "eq", "ne", "lt", "le", "gt", "ge", "and", "or", "not");
+
   private TaskTemplates() {}
 
   private static List<String> texts(ContainerSpec spec) {
@@ -94,9 +98,9 @@ public final class TaskTemplates {
   private static String expand(String text, JsonObject context) {
     var template =
         Template.parse(LABEL.matcher(text).replaceAll("{{index .Service.Labels `$1`}}"), true);
-    // Without branches and computed texts, one trial at admission holds for every task.
-    if (!Set.of("index").containsAll(template.operations())) {
-      throw new TemplateException("a spec may use only fields, quoted texts and index", text, 0);
+    if (!OPERATIONS.containsAll(template.operations())) {
+      throw new TemplateException(
+          "a spec may use only fields, quoted texts, index, if and comparisons", text, 0);
     }
     return template.apply(context);
   }
@@ -184,7 +188,15 @@ public final class TaskTemplates {
     return spec.toBuilder().clearCommand().clearArgs().addAllArgs(ours.toList()).build();
   }
 
-  private record Values(JsonObject context) {
+  private static final class Values {
+    private final JsonObject context;
+    // Admission tried only one branch of each condition.
+    private long room = EXPANDED_MAX;
+
+    Values(JsonObject context) {
+      this.context = context;
+    }
+
     List<MountSpec> inMounts(ContainerSpec spec) {
       return spec.getMountsList().stream().map(this::inMount).toList();
     }
@@ -209,11 +221,13 @@ public final class TaskTemplates {
     }
 
     String in(String text) {
-      if (!isTemplate(text)) {
+      if (!isTemplate(text) || room < 0) {
         return text;
       }
       try {
-        return expand(text, context);
+        var expanded = expand(text, context);
+        room -= expanded.length();
+        return room < 0 ? text : expanded;
       } catch (TemplateException unreadable) {
         // A container's own template, or one that another version accepted.
         return text;

@@ -65,6 +65,21 @@ class ContainerRulesTest {
   }
 
   @Test
+  void mistakesThatDockerAcceptsOnlyGetWarnings() throws Exception {
+    var spec =
+        ContainerRules.withoutEmptySettings(
+            service(
+                """
+                container_spec {image: 'nginx' healthcheck {test: ['curl', 'localhost']}}
+                networks {aliases: 'db{{.Task.Slot}}' driver_opts {key: 'a' value: 'b'}}
+                resources {limits {pids: -1}}
+                """));
+    rules.check(spec);
+    assertThat(String.join("; ", LikelyMistakes.in(spec)))
+        .contains("never runs", "no DNS name", "option a has no effect");
+  }
+
+  @Test
   void aProcessHasNoSettingsOfContainers() throws Exception {
     var spec = service("runtime: 'process' container_spec {args: 'true' read_only: true}");
     assertThatThrownBy(() -> rules.check(spec))

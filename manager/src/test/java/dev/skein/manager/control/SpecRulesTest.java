@@ -268,7 +268,7 @@ class SpecRulesTest {
         .contains("only jobs have a schedule: web is replicated", "replicated-job or global-job");
     job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(0);
     RULES.check(job.build());
-    assertThat(refusal(job.clone().clearSchedule().build())).contains("replicas 0 of a job");
+    RULES.check(job.clone().clearSchedule().build());
     assertThat(refusal(expression(job, "*/5 * 32 * *")))
         .contains("\"32\", the day of the month of schedule", "Value 32 is out of range", "1-31");
     assertThat(refusal(expression(job, "0 0 30 FEB *"))).contains("never comes");

@@ -2,6 +2,7 @@ package dev.skein.manager.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.AgentHello;
@@ -19,8 +20,10 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -103,6 +106,34 @@ class NetworkDispatchTest {
         session,
         AgentMessage.newBuilder()
             .setNetworksApplied(NetworksApplied.newBuilder().setSequence(sequence)));
+  }
+
+  @Test
+  void anAddressHasAKeyOnlyWhileOneLiveNodeClaimsIt() {
+    claim("n2", "192.168.0.2");
+    assertThat(nodesWithKeys()).containsExactly("n2");
+    var successor = claim("n3", "192.168.0.2");
+    assertThat(nodesWithKeys()).isEmpty();
+    world.pass(Duration.ofMinutes(1), n1, successor);
+    assertThat(nodesWithKeys()).containsExactly("n3");
+  }
+
+  private long claim(String node, String address) {
+    var hello = hello(node);
+    hello
+        .getDescriptionBuilder()
+        .setDataPathAddr(address)
+        .setWireguardKey(ByteString.copyFromUtf8(node.repeat(16)));
+    return world.open(node, hello);
+  }
+
+  private Set<String> nodesWithKeys() {
+    var keys = new HashMap<String, ByteString>();
+    updates(n1).stream()
+        .flatMap(update -> update.getPeersList().stream())
+        .forEach(peer -> keys.put(peer.getNodeId(), peer.getWireguardKey()));
+    keys.values().removeIf(ByteString::isEmpty);
+    return keys.keySet();
   }
 
   @Test

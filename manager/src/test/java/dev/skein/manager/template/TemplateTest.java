@@ -48,6 +48,7 @@ class TemplateTest {
         "{{.Node.Hostname}}; n1",
         "{{.Node.Platform.OS}}-{{.Node.Platform.Architecture}}; linux-x86_64",
         "{{.Task.ID}}; t1",
+        "{{if eq .Task.Slot `1`}}a{{else if eq .Task.Slot `3`}}b{{end}}; b",
         "{{.Task.Name}}; web.3.t1",
         "--id={{.Task.Slot}}/{{.Task.Slot}}; --id=3/3",
         "{{\"{{\"}}.Task.Slot}}; {{.Task.Slot}}",
@@ -55,6 +56,12 @@ class TemplateTest {
       })
   void placeholdersAreReplacedByWhatTheyName(String text, String value) {
     assertThat(expanded(text, TASK)).isEqualTo(value);
+  }
+
+  @Test
+  void aBranchThatBecomesTooLongIsNotExpanded() {
+    var text = "{{if eq .Task.Slot `3`}}" + "{{.Task.ID}}".repeat(200) + "{{end}}";
+    assertThat(expanded(text, TASK.toBuilder().setId("x".repeat(4_096)).build())).isEqualTo(text);
   }
 
   @Test
@@ -94,7 +101,7 @@ class TemplateTest {
         "{{}}; want a value; 2",
         "{{.Service.Labels.}}; want }}; 17",
         "{{.Service.Labels.x | upper}}; only fields; 0",
-        "{{if .Task.ID}}{{end}}; only fields; 0",
+        "{{range .Task}}{{end}}; only fields; 0",
         "{{.Task.ID}}{{env \"HOME\"}}; unknown function \"env\"; 14",
       })
   void aWrongPlaceholderIsPointedAt(String text, String problem, int offset) {

@@ -5,6 +5,8 @@ import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.kernel.Programs;
 import dev.skein.proto.v1.Capability;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
@@ -13,8 +15,13 @@ import java.util.Optional;
 /// @param namespaces why tasks can't have a network of their own; empty if they can
 /// @param overlay the same for overlay networks
 /// @param encryption the same for encrypted ones
+/// @param wireGuard the program that encrypts; empty if the kernel does
 public record Support(
-    Optional<String> namespaces, Optional<String> overlay, Optional<String> encryption) {
+    Optional<String> namespaces,
+    Optional<String> overlay,
+    Optional<String> encryption,
+    String wireGuard) {
+  private static final String WIREGUARD_GO = "wireguard-go";
 
   private static final String RULES =
       """
@@ -27,7 +34,8 @@ public record Support(
 
   /// Tries the machine.
   ///
-  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's
+  /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's,
+  ///     or else `wireguard-go`
   public static Support of(Underlay node, String wireGuard) {
     var namespaces =
         unless("root".equals(System.getProperty("user.name")), "the daemon does not run as root")
@@ -44,20 +52,25 @@ public record Support(
                         "-f"));
     var overlay =
         namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
-    var encryption =
+    var tools =
         overlay
             .or(
                 () ->
                     unless(
                         !node.dataAddress().isLoopbackAddress(),
                         "WireGuard needs a network for each node: use \"skein dev up --isolated\""))
-            .or(
-                () ->
-                    wireGuard.isEmpty()
-                        ? link("wireguard", "")
-                        : program(wireGuard, "wireguard-go"))
             .or(() -> program("wg", "wireguard-tools"));
-    return new Support(namespaces, overlay, encryption);
+    if (tools.isPresent() || (wireGuard.isEmpty() && link("wireguard", "").isEmpty())) {
+      return new Support(namespaces, overlay, tools, wireGuard);
+    }
+    var chosen = wireGuard.isEmpty() ? WIREGUARD_GO : wireGuard;
+    var encryption =
+        program(chosen, WIREGUARD_GO)
+            .or(() -> unless(Files.exists(Path.of("/dev/net/tun")), chosen + " needs /dev/net/tun"))
+            .map(
+                reason ->
+                    wireGuard.isEmpty() ? "the kernel has no WireGuard, and " + reason : reason);
+    return new Support(namespaces, overlay, encryption, chosen);
   }
 
   private static Optional<String> unless(boolean fine, String reason) {

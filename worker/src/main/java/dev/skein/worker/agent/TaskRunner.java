@@ -242,7 +242,7 @@ final class TaskRunner {
   private TaskSpec spec(WorkerTask task, Attachment attached) throws RuntimeRejection {
     return TaskSpecs.of(
         task,
-        TaskEnvironment.of(task, hostname, attached.environment()),
+        TaskEnvironment.of(task, hostname, TaskSpecs.portVariables(task, attached)),
         withPorts(task.assignment(), attached.ports()));
   }
 

@@ -13,6 +13,7 @@ import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -71,6 +72,16 @@ final class TaskSpecs {
         // Images are made to listen where their makers chose.
         isContainer,
         spec.getContainerSpec().getDnsConfig().getNameserversList());
+  }
+
+  /// A container with its own namespace gets no `PORT`: many images have one for another port than
+  /// the first published.
+  static Map<String, String> portVariables(WorkerTask task, Attachment attached) {
+    var variables = new LinkedHashMap<>(attached.environment());
+    if (attached.namespace() != null && !task.spec().getRuntime().equals(ProcessRuntime.NAME)) {
+      variables.remove("PORT");
+    }
+    return variables;
   }
 
   /// The namespace of an attachment; null on the node's network.

@@ -194,6 +194,12 @@ public final class VolumeStore {
     return root.resolve(name);
   }
 
+  /// The directory of all volumes, made now if there is none.
+  public Path directory() throws IOException {
+    makeDirectory(root, "rwx------");
+    return root;
+  }
+
   /// The names of all volumes, sorted.
   public List<String> names() throws IOException {
     return entries(root).stream().filter(this::exists).toList();

@@ -98,8 +98,14 @@ public final class Confinement {
   }
 
   private static JsonObject rlimit(Ulimit limit) {
-    // Linux refuses more open files than that, and "unlimited" too.
-    var most = unsigned(limit.getName().equals("nofile") ? Host.openFilesMax() : -1);
+    // Linux refuses more than that, and "unlimited" too.
+    var most =
+        unsigned(
+            switch (limit.getName()) {
+              case "nofile" -> Host.openFilesMax();
+              case "memlock" -> Host.lockedMemoryMax();
+              default -> -1;
+            });
     var json = new JsonObject();
     json.addProperty("type", "RLIMIT_" + limit.getName().toUpperCase(Locale.ROOT));
     json.addProperty("soft", unsigned(limit.getSoft()).min(most));

@@ -38,6 +38,14 @@ final class Host {
             : words("self/limits", "Max open files").get(4));
   }
 
+  /// The highest limit of locked memory that can be set, in bytes; -1 is unlimited.
+  static long lockedMemoryMax() {
+    var own = words("self/limits", "Max locked memory").get(4);
+    return CAPABILITIES.contains("CAP_SYS_RESOURCE") || own.equals("unlimited")
+        ? -1
+        : Long.parseLong(own);
+  }
+
   private static List<String> words(String table, String beginning) {
     var line = ProcFs.table(table).stream().filter(each -> each.startsWith(beginning)).findFirst();
     return List.of(line.orElseThrow().split("\\s+", -1));

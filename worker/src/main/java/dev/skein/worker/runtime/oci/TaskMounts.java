@@ -12,6 +12,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.FileSystemSource;
 import dev.skein.worker.volume.StagedMounts;
+import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,12 +29,16 @@ public final class TaskMounts {
   /// The first kernel that can make the mounts below a bind mount read-only.
   private static final String RECURSIVE_READ_ONLY = "5.12";
 
+  private static final Path DOCKERS_VOLUMES = Path.of("/var/lib/docker/volumes");
+
+  private final VolumeStore store;
   private final ContainerSpec container;
   private final Map<MountSpec, FileSystemSource> volumes = new HashMap<>();
 
   /// Makes and fills the task's volumes. The task keeps them until the store releases it.
   public TaskMounts(String taskId, ContainerSpec container, CopyUp copyUp) throws IOException {
     this.container = container;
+    store = copyUp.store();
     for (var mount : container.getMountsList()) {
       if (mount.getType() != MountType.MOUNT_TYPE_VOLUME) {
         continue;
@@ -116,10 +121,17 @@ public final class TaskMounts {
     return json;
   }
 
-  private static FileSystemSource bind(MountSpec mount) throws RuntimeRejection, IOException {
+  /// Without Docker on the node, agents that bind its directories get our volumes or an empty one.
+  private FileSystemSource bind(MountSpec mount) throws RuntimeRejection, IOException {
     var given = mount.getBindOptions();
     var source = Path.of(mount.getSource());
+    if (source.equals(DOCKERS_VOLUMES) && !Files.exists(source)) {
+      source = store.directory();
+    }
     if (!Files.exists(source)) {
+      if (Mounts.isDockersData(mount.getSource())) {
+        return new FileSystemSource("tmpfs", "tmpfs", List.of("ro"));
+      }
       if (!given.getCreateMountpoint()) {
         throw new RuntimeRejection(
             "invalid mount config for type \"bind\": bind source path does not exist: " + source);

@@ -15,6 +15,8 @@ services:
       - /proc:/host/proc:ro
       - /sys:/host/sys:ro
       - /:/rootfs:ro
+      - /var/lib/docker/:/var/lib/docker:ro
+      - /var/lib/docker/volumes:/volumes:ro
     logging:
       driver: json-file
       options: {max-size: 10m, max-file: "3"}

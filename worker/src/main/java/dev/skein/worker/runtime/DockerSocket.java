@@ -3,6 +3,7 @@ package dev.skein.worker.runtime;
 import dev.skein.proto.v1.ContainerSpec;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -28,6 +29,22 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
   /// Whether this is the path of Docker's socket.
   public static boolean isAt(String path) {
     return PATHS.contains(path);
+  }
+
+  /// cAdvisor binds `/var/run` read-only, and the socket within it. That needs a file on the node
+  /// to mount onto, which runc can't make there. Docker replaces the file if it is installed later.
+  public void makeMountPoint(ContainerSpec spec) throws IOException {
+    for (var bind : binds(spec)) {
+      for (var outer : spec.getMountsList()) {
+        var within = Path.of(outer.getTarget()).relativize(Path.of(bind.target()));
+        var onNode = Path.of(outer.getSource()).resolve(within);
+        if (!isAt(outer.getSource())
+            && isAt(onNode.toString())
+            && !Files.exists(onNode, LinkOption.NOFOLLOW_LINKS)) {
+          Files.write(onNode, new byte[0]);
+        }
+      }
+    }
   }
 
   /// The mounts that replace those of Docker's socket. If there are any, waits until the daemon

@@ -66,7 +66,8 @@ public final class ContainerAccess {
     return listener;
   }
 
-  ContainerOptions withSocket(ContainerOptions options) {
+  ContainerOptions withSocket(ContainerOptions options) throws IOException {
+    dockerSocket.makeMountPoint(options.spec());
     return options.withBinds(dockerSocket.binds(options.spec()));
   }
 

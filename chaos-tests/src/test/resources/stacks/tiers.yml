@@ -31,4 +31,5 @@ networks:
     driver: overlay
     driver_opts:
       com.docker.network.driver.mtu: 1400
+      encrypted: ""
     labels: {tier: back}

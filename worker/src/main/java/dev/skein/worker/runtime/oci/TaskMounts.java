@@ -140,8 +140,11 @@ public final class TaskMounts {
     }
     var options = new ArrayList<String>();
     options.add(given.getNonRecursive() ? "bind" : "rbind");
-    // A private copy of `/` would keep the mounts of other containers alive.
-    var usual = source.getNameCount() == 0 ? "rslave" : "rprivate";
+    // A private copy of `/` or of Docker's data would keep the mounts of other containers alive.
+    var usual =
+        source.getNameCount() == 0 || Mounts.isDockersData(mount.getSource())
+            ? "rslave"
+            : "rprivate";
     options.add(given.getPropagation().isEmpty() ? usual : given.getPropagation());
     if (mount.getReadOnly() && !given.getReadOnlyNonRecursive() && Files.isDirectory(source)) {
       if (Host.hasKernel(RECURSIVE_READ_ONLY)) {

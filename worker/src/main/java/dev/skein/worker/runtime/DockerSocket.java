@@ -64,7 +64,9 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
       return mode == Mode.ALWAYS;
     }
     try {
-      return Files.isDirectory(path) || Files.isSameFile(path, socket.join());
+      return Files.isDirectory(path)
+          || Files.isRegularFile(path)
+          || Files.isSameFile(path, socket.join());
     } catch (IOException e) {
       return !Files.exists(path);
     }

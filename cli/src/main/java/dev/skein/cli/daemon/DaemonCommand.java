@@ -23,7 +23,6 @@ import dev.skein.worker.GenericResources;
 import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -225,7 +224,10 @@ public final class DaemonCommand implements CommandProvider {
 
   private static String hostname(Arguments arguments) throws IOException {
     var given = arguments.text("hostname");
-    return given != null ? given : InetAddress.getLocalHost().getHostName();
+    // Ask the kernel: Java would resolve the name, which fails on many new machines.
+    return given != null
+        ? given
+        : Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
   }
 
   private static List<GenericResource> genericResources(Arguments arguments) {

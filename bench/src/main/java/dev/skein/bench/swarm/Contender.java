@@ -67,6 +67,11 @@ final class Contender implements AutoCloseable {
     return cluster.nodes();
   }
 
+  /// The command prefix that runs a program on the nodes' switch, outside the swarm.
+  List<String> outside() {
+    return Isolation.inside(Isolation.of(cluster.root()).hub());
+  }
+
   Sandbox sandbox() {
     return sandbox;
   }

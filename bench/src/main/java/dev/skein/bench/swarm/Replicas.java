@@ -1,5 +1,6 @@
 package dev.skein.bench.swarm;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.RealTime;
@@ -8,13 +9,15 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
+import dev.skein.model.Networks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
-/// A service of idle containers. Each method returns when the swarm has done what it was asked,
+/// A service of idle containers. Each change returns when the swarm has done what it was asked,
 /// with the milliseconds that this took.
 @RealTime
 final class Replicas implements AutoCloseable {
@@ -44,6 +47,34 @@ final class Replicas implements AutoCloseable {
                 """
                     .formatted(name, image, digest, restartDelay.toNanos()))
             .getAsJsonObject();
+  }
+
+  /// Sets a member of the object at a path of the spec, before [#create].
+  void set(String path, String member, String json) {
+    Json.make(spec, path).add(member, JsonParser.parseString(json));
+  }
+
+  void placeOn(DevNode node) {
+    set("TaskTemplate.Placement", "Constraints", "[\"node.hostname==%s\"]".formatted(node.name()));
+  }
+
+  /// Makes each container run a shell command before it idles.
+  void runFirst(String script) {
+    var container = Json.make(spec, "TaskTemplate.ContainerSpec");
+    var command = Json.strings(List.of("sh", "-c", script + " && exec \"$@\"", "sh"));
+    command.addAll(Json.array(container, "Command"));
+    container.add("Command", command);
+  }
+
+  /// The command prefix that runs a program in a task's network.
+  List<String> inside() {
+    return List.of("nsenter", "--net=/proc/" + processes().getFirst().pid() + "/ns/net", "--");
+  }
+
+  /// A task's address on its first network.
+  String address() throws IOException {
+    var network = Json.array(tasks().findFirst().orElseThrow(), "NetworksAttachments").get(0);
+    return Networks.bare(Json.array(network, "Addresses").get(0).getAsString());
   }
 
   double create(int replicas) throws IOException {
@@ -87,13 +118,15 @@ final class Replicas implements AutoCloseable {
   }
 
   private List<String> running() throws IOException {
+    return tasks().map(task -> Json.text(task, "ID")).toList();
+  }
+
+  private Stream<JsonElement> tasks() throws IOException {
     var query =
         Query.of("/tasks")
             .filters(Map.of("service", List.of(name), "desired-state", List.of("running")));
     return client.list(query.toString()).asList().stream()
-        .filter(task -> Json.text(task, "Status.State").equals("running"))
-        .map(task -> Json.text(task, "ID"))
-        .toList();
+        .filter(task -> Json.text(task, "Status.State").equals("running"));
   }
 
   private List<ProcessHandle> processes() {
@@ -118,7 +151,7 @@ final class Replicas implements AutoCloseable {
   @Override
   public void close() throws IOException {
     try (client) {
-      client.delete("/services/" + name);
+      client.deleteIfPresent("/services/" + name);
       await(System.nanoTime(), () -> processes().isEmpty());
     }
   }

@@ -29,14 +29,20 @@ public final class SwarmBench {
   private static final Duration REST = Duration.ofMillis(500);
   private static final int LAYERS = 4;
 
+  private final String name;
   private final Contender swarm;
   private final Map<String, List<Double>> rows = new LinkedHashMap<>();
 
-  private SwarmBench(Contender swarm) {
+  private SwarmBench(String name, Contender swarm) {
+    this.name = name;
     this.swarm = swarm;
   }
 
   private record Sizes(int rounds, int replicas, int megabytes) {}
+
+  private interface Transfer {
+    List<Double> measure(Contender swarm) throws IOException;
+  }
 
   /// Runs all rows on both, and prints them side by side.
   public static void main(String[] args) throws IOException {
@@ -62,14 +68,17 @@ public final class SwarmBench {
   }
 
   private static void print(String row, List<Double> skein, List<Double> docker) {
-    Figures.print(
-        row,
-        "%-22s %-22s %.2f"
-            .formatted(
-                spread(skein), spread(docker), Figures.median(docker) / Figures.median(skein)));
+    var ratio =
+        skein.isEmpty() || docker.isEmpty()
+            ? "-"
+            : "%.2f".formatted(Figures.median(docker) / Figures.median(skein));
+    Figures.print(row, "%-22s %-22s %s".formatted(spread(skein), spread(docker), ratio));
   }
 
   private static String spread(List<Double> values) {
+    if (values.isEmpty()) {
+      return "failed, see above";
+    }
     return "%.0f (%.0f-%.0f)"
         .formatted(Figures.median(values), Figures.percentile(values, 0), Figures.max(values));
   }
@@ -79,7 +88,7 @@ public final class SwarmBench {
     try (var swarm = new Contender(launcher)) {
       closeOnInterrupt(swarm);
       swarm.start(ownContainerd);
-      var bench = new SwarmBench(swarm);
+      var bench = new SwarmBench(String.valueOf(launcher.getFileName()), swarm);
       bench.measure(sizes);
       return bench.rows;
     }
@@ -111,11 +120,24 @@ public final class SwarmBench {
         note("container's death, restart delay 1 ms, ms", one.killContainer());
       }
     }
+    transfer("overlay, task to task, ms per GB", Traffic::overlay);
+    transfer("port in host mode, ms per GB", Traffic::hostPort);
+    transfer("port in the mesh, other node, ms per GB", Traffic::mesh);
     // Last, as the node stays dead.
     try (var six = new Replicas(swarm, DOCKERS_RESTART_DELAY)) {
       six.create(6);
       note("container's death, restart delay 5 s, ms", six.killContainer());
       note("node's death, heartbeat and delay 5 s, ms", six.killNode(swarm.nodes().getLast()));
+    }
+  }
+
+  /// A swarm that can't do it on this machine gets an empty row, and the run goes on.
+  private void transfer(String row, Transfer transfer) {
+    try {
+      rows.put(row, transfer.measure(swarm));
+    } catch (IOException e) {
+      Figures.print(row, name + " failed: " + e.getMessage());
+      rows.put(row, List.of());
     }
   }
 

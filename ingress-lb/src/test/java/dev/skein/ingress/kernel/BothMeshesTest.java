@@ -20,6 +20,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -115,6 +116,67 @@ class BothMeshesTest {
     }
     for (var load : loads) {
       load.get();
+    }
+  }
+
+  @Test
+  void aNodesDeathUnderLoadFailsNoConnectionThatBeginsAfterIt() throws Exception {
+    site.apply(near);
+    try (var kept = site.first.connect();
+        var load = new Load()) {
+      assertThat(kept.line()).startsWith("near");
+      site.apply(near, far);
+      load.await(load.before, 50);
+      site.second.run("ip", "link", "set", "eth0", "down");
+      load.dead.set(true);
+      // More than the clients could get before each has met the dead replica.
+      load.await(load.after, 3 * Load.CLIENTS);
+      site.first.mesh.apply(Site.table(PortOptions.getDefaultInstance(), near));
+      load.await(load.after, 50);
+      kept.send("still here\n");
+      assertThat(kept.line()).isEqualTo("still here");
+    }
+  }
+
+  /// Clients of the first node, each of which connects again as soon as it has an answer.
+  private final class Load implements AutoCloseable {
+    static final int CLIENTS = 4;
+
+    final AtomicBoolean dead = new AtomicBoolean();
+    final AtomicInteger before = new AtomicInteger();
+    final AtomicInteger after = new AtomicInteger();
+    private final AtomicBoolean stop = new AtomicBoolean();
+    private final List<Future<Boolean>> clients =
+        Stream.generate(() -> Site.background(this::run)).limit(CLIENTS).toList();
+
+    private boolean run() throws IOException {
+      while (!dead.get() && !stop.get()) {
+        try (var client = site.first.connect()) {
+          client.socket.setSoTimeout(1_000);
+          assertThat(client.line()).matches("(near|far) .*");
+          before.incrementAndGet();
+        } catch (IOException e) {
+          // The answer may have died with the node.
+        }
+      }
+      while (!stop.get()) {
+        assertThat(site.first.ask()).startsWith("near");
+        after.incrementAndGet();
+      }
+      return true;
+    }
+
+    void await(AtomicInteger answers, int more) {
+      int wanted = answers.get() + more;
+      Await.until(
+          "answers go on",
+          () -> answers.get() >= wanted || clients.stream().anyMatch(Future::isDone));
+    }
+
+    @Override
+    public void close() {
+      stop.set(true);
+      clients.forEach(client -> assertThat(client).succeedsWithin(90, TimeUnit.SECONDS));
     }
   }
 

@@ -15,7 +15,9 @@ import dev.skein.proto.v1.ImageRef;
 import dev.skein.proto.v1.ImagesGrpc;
 import dev.skein.proto.v1.RegistryRequest;
 import io.grpc.Channel;
+import io.grpc.Status;
 import io.grpc.StatusException;
+import io.grpc.stub.BlockingClientCall;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
@@ -137,7 +139,7 @@ final class ImageRoutes {
                     .setName(pulled(request))
                     .setAuth(RegistryRoutes.auth(request))
                     .build());
-    var first = call.read();
+    var first = firstLine(call);
     return new Response.Stream(
         "application/json",
         sink -> {
@@ -154,6 +156,20 @@ final class ImageRoutes {
             call.cancel("the answer has ended", null);
           }
         });
+  }
+
+  /// A registry's refusal is answered with 404. After a 401, `docker pull` hides the message and
+  /// waits for a user's name, even without a terminal.
+  private static <T> T firstLine(BlockingClientCall<?, T> call)
+      throws StatusException, InterruptedException {
+    try {
+      return call.read();
+    } catch (StatusException e) {
+      if (e.getStatus().getCode() == Status.Code.UNAUTHENTICATED) {
+        throw ApiException.notFound(Failures.message(e.getStatus()));
+      }
+      throw e;
+    }
   }
 
   private static String pulled(Request request) {

@@ -18,9 +18,13 @@ import java.util.Objects;
 final class ContainerAttachments {
   private static final int NAMES_MAX = 16;
 
+  /// Room for the answers to one node, whose object must fit into the log whatever it asks.
+  private static final int BYTES_PER_NODE = 64 << 10;
+
   private ContainerAttachments() {}
 
-  /// One answer for each request of the node. Earlier answers stay as they are.
+  /// One answer for each request of the node, while there is room. Earlier answers stay as they
+  /// are.
   static List<ContainerAttachment> of(Node node, ClusterState state, Addresses addresses) {
     var earlier = new HashMap<ContainerNetwork, ContainerAttachment>();
     node.getContainerAttachmentsList().forEach(each -> earlier.put(each.getRequest(), each));
@@ -31,9 +35,15 @@ final class ContainerAttachments {
       return kept;
     }
     var answers = new ArrayList<ContainerAttachment>();
+    var bytes = kept.stream().mapToInt(ContainerAttachment::getSerializedSize).sum();
     for (var request : requests) {
       var answer = earlier.get(request);
-      answers.add(answer != null ? answer : answer(request, node, state, addresses));
+      if (answer != null) {
+        answers.add(answer);
+      } else if (bytes + request.getSerializedSize() < BYTES_PER_NODE) {
+        answers.add(answer(request, node, state, addresses));
+        bytes += answers.getLast().getSerializedSize();
+      }
     }
     return answers;
   }

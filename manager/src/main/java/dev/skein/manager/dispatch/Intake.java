@@ -26,6 +26,7 @@ import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.proto.v1.TaskStatus;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -214,7 +215,7 @@ public final class Intake {
     var bytes = 0;
     var left = 0;
     for (var label : new TreeMap<>(told.getLabelsMap()).entrySet()) {
-      var size = label.getKey().length() + label.getValue().length();
+      var size = (label.getKey() + label.getValue()).getBytes(StandardCharsets.UTF_8).length;
       if (!isWord(label.getKey())
           || label.getValue().length() > TEXT_CHARS
           || !isPrintable(label.getValue(), false)

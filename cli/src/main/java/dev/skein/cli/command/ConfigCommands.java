@@ -26,20 +26,21 @@ import java.util.Locale;
 
 /// `skein secret …` and `skein config …`
 enum ConfigCommands {
-  SECRETS("secret", "site.key", Naming.SECRETS),
-  CONFIGS("config", "nginx.conf", Naming.CONFIGS);
-
-  /// The daemon refuses configs of this size or more, so reading can stop here.
-  private static final int DATA_BYTES_MAX = 1_000 << 10;
+  SECRETS("secret", "site.key", Naming.SECRETS, 500 << 10),
+  CONFIGS("config", "nginx.conf", Naming.CONFIGS, 1_000 << 10);
 
   private final String noun;
   private final String example;
   private final Naming naming;
 
-  ConfigCommands(String noun, String example, Naming naming) {
+  /// The daemon refuses data of this size or more, so reading can stop here.
+  private final int bytesLimit;
+
+  ConfigCommands(String noun, String example, Naming naming, int bytesLimit) {
     this.noun = noun;
     this.example = example;
     this.naming = naming;
+    this.bytesLimit = bytesLimit;
   }
 
   private String worded(String help) {
@@ -97,12 +98,15 @@ enum ConfigCommands {
   }
 
   /// The file's content in base64.
-  private static String read(String file) throws IOException {
-    return Base64.getEncoder()
-        .encodeToString(
-            file.equals("-")
-                ? System.in.readNBytes(DATA_BYTES_MAX)
-                : InputFile.read(Path.of(file), DATA_BYTES_MAX));
+  private String read(String file) throws IOException {
+    byte[] data =
+        file.equals("-")
+            ? System.in.readNBytes(bytesLimit)
+            : InputFile.read(Path.of(file), bytesLimit);
+    if (data.length == bytesLimit) {
+      throw new FailureException(noun + " data must be less than " + bytesLimit + " bytes");
+    }
+    return Base64.getEncoder().encodeToString(data);
   }
 
   private Leaf update() {

@@ -43,14 +43,14 @@ final class ExecCommand {
   }
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
+    String target = ForEachArgument.requireName(arguments.argument(0));
     boolean tty = arguments.is("tty");
     boolean interactive = arguments.is("interactive");
     List<Integer> size = tty ? Terminal.size() : List.of();
     String exec;
     try (EngineClient client = context.client();
         Terminal _ = tty && interactive ? new Terminal() : null) {
-      String create =
-          Query.of("/skein/v1/services", arguments.argument(0)).path("/exec").toString();
+      String create = Query.of("/skein/v1/services", target).path("/exec").toString();
       exec = "/exec/" + Json.text(client.post(create, config(context, arguments, size)), "Id");
       EngineClient.Duplex streams = client.duplex(exec + "/start");
       if (interactive) {

@@ -21,7 +21,7 @@ final class ForEachArgument {
     int code = ExitCode.SUCCESS;
     for (String argument : arguments) {
       try {
-        step.apply(argument);
+        step.apply(requireName(argument));
       } catch (UnreachableException e) {
         throw e;
       } catch (IOException e) {
@@ -29,6 +29,14 @@ final class ForEachArgument {
       }
     }
     return code;
+  }
+
+  /// Refuses an empty name, such as that of an unset shell variable.
+  static String requireName(String name) throws FailureException {
+    if (name.isEmpty()) {
+      throw new FailureException("invalid name or ID: the value is empty");
+    }
+    return name;
   }
 
   /// The action that removes objects below a path of the API, with `--force` if it is given.

@@ -52,7 +52,8 @@ public final class TaskProcesses {
 
     @Override
     public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
-      return !except.isEmpty() && directory.endsWith(except)
+      // Containers write the files in volumes, and could name any process of the machine.
+      return directory.endsWith("volumes") || (!except.isEmpty() && directory.endsWith(except))
           ? FileVisitResult.SKIP_SUBTREE
           : FileVisitResult.CONTINUE;
     }

@@ -472,6 +472,22 @@ class ProgramTest {
   }
 
   @Test
+  void endlessDataIsRefusedWithTheLimit() {
+    assertThat(skein.run("secret", "create", "key", "/dev/zero").err())
+        .isEqualTo("secret data must be less than 512000 bytes\n");
+    assertThat(skein.run("config", "update", "motd", "/dev/zero").err())
+        .isEqualTo("config data must be less than 1024000 bytes\n");
+  }
+
+  @Test
+  void anEmptyNameIsRefused() {
+    var refused = new CommandLineFixture.Result(1, "", "invalid name or ID: the value is empty\n");
+    assertThat(skein.run("secret", "rm", "")).isEqualTo(refused);
+    assertThat(skein.run("network", "rm", "")).isEqualTo(refused);
+    assertThat(skein.run("exec", "", "true")).isEqualTo(refused);
+  }
+
+  @Test
   void completionIsSilentWithoutADaemon() {
     Result result =
         skein.environment("SKEIN_HOST", "unix:///nowhere/s").run("__complete", "node", "rm", "");

@@ -233,11 +233,27 @@ public final class VolumeStore {
   }
 
   private static void delete(Path directory) throws IOException {
-    // Unlike the JDK, rm copes with any depth, and stops at a mount that has propagated here.
+    requireNoMount(directory);
+    // Unlike the JDK, rm copes with any depth.
     Tools.run(
         "cannot remove volume " + directory.getFileName(),
         List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
     FileTree.delete(directory);
+  }
+
+  /// rm would empty a mount at `_data` itself, and a bind mount of the same file system below it.
+  private static void requireNoMount(Path directory) throws IOException {
+    var inside = directory.toRealPath() + "/";
+    var mounts =
+        new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8);
+    for (var mount : mounts.strip().split("\n", -1)) {
+      // The kernel writes spaces and backslashes as octal escapes.
+      var point = mount.split(" ", -1)[1].translateEscapes();
+      if ((point + "/").startsWith(inside)) {
+        throw new IOException(
+            "cannot remove volume %s: unmount %s first".formatted(directory.getFileName(), point));
+      }
+    }
   }
 
   /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.

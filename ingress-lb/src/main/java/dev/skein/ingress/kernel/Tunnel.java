@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The VXLAN link that carries clients' packets between nodes with their source unchanged. A
 /// packet's mark chooses the node, so the link needs no subnet.
@@ -22,6 +24,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
   static final String LINK = "skmesh";
   static final int VNI = 4096;
 
+  private static final Logger log = LoggerFactory.getLogger(Tunnel.class);
   private static final int VXLAN_BYTES = 50;
   private static final int ETHERNET_MTU = 1500;
 
@@ -63,18 +66,13 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
       forwarding.add(
           "fdb replace %s dev %s dst %s self permanent"
               .formatted(peer.mac(), LINK, peer.dataAddress().getHostAddress()));
-      commands.add(
-          "neigh replace %s lladdr %s dev %s nud permanent"
-              .formatted(peer.host(), peer.mac(), LINK));
-      commands.add(
-          "route replace default via %s dev %s onlink table %s"
-              .formatted(peer.host(), LINK, peer.mark()));
       if (!stale.remove(peer.mark())) {
         commands.add(rule("add", peer.mark()));
       }
     }
     stale.forEach(mark -> commands.add(rule("delete", mark)));
     host.ip(commands);
+    route(others());
     host.bridge(forwarding);
     // The higher of both settings counts, and the strict one (1) would drop all clients.
     host.sysctl(
@@ -83,6 +81,28 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
     // A node without tasks forwards too.
     Router.repair(host);
     Firewall.open(host, LINK);
+  }
+
+  /// Routes each peer's mark to it. If the kernel refuses one address, for example a broadcast
+  /// address, only that peer stays unreached, and its probes report it.
+  private void route(List<Peer> some) {
+    var commands = new ArrayList<String>();
+    for (var peer : some) {
+      commands.add(
+          "neigh replace %s lladdr %s dev %s nud permanent"
+              .formatted(peer.host(), peer.mac(), LINK));
+      commands.add(
+          "route replace default via %s dev %s onlink table %s"
+              .formatted(peer.host(), LINK, peer.mark()));
+    }
+    try {
+      host.ip(commands);
+    } catch (IOException e) {
+      log.debug("no route to one of {}", some, e);
+      if (some.size() > 1) {
+        some.forEach(peer -> route(List.of(peer)));
+      }
+    }
   }
 
   /// Removes all that [#ensure] made; routes and neighbours go with the link.

@@ -6,9 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -40,6 +42,19 @@ class KernelMeshTest {
       assertThat(List.of(node.ask(), node.ask()))
           .containsExactlyInAnyOrder("near " + Site.CLIENT, "far " + Site.CLIENT);
     }
+  }
+
+  @Test
+  void aPeerWithAnImpossibleAddressCostsNoOtherPeerItsRoute() throws IOException {
+    var peers = new ArrayList<Peer>();
+    for (var text : List.of(Site.CLIENT, "255.255.255.255", "10.9.0.1")) {
+      var address = InetAddress.ofLiteral(text);
+      peers.add(new Peer(address, address, peers.size()));
+    }
+    new Tunnel(site.outside, peers, 4789).ensure();
+    assertThat(site.outside.ip(List.of("route show table all")))
+        .contains("via 10.9.0.1 dev skmesh")
+        .doesNotContain("via 255.");
   }
 
   @Test

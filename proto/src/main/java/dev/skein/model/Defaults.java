@@ -17,7 +17,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import java.time.Duration;
-import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Defaults for unset fields: specs are stored as users wrote them. Most values are Docker's; the
@@ -68,7 +68,8 @@ public final class Defaults {
 
   public static final String PROCESS_IMAGE = "skein/process";
 
-  private static final Set<String> PROBE_KINDS = Set.of("CMD", "CMD-SHELL", "HTTP", "TCP");
+  /// Also matches kinds that this program does not know: they must fail, not count as no check.
+  private static final Pattern PROBE_KIND = Pattern.compile("(?!NONE$)[A-Z][A-Z-]*");
 
   private Defaults() {}
 
@@ -108,7 +109,7 @@ public final class Defaults {
   /// Whether the spec has a health check, which its tasks must pass before they are RUNNING.
   public static boolean hasHealthcheck(ContainerSpec spec) {
     var check = spec.getHealthcheck();
-    return check.getTestCount() > 0 && PROBE_KINDS.contains(check.getTest(0));
+    return check.getTestCount() > 0 && PROBE_KIND.matcher(check.getTest(0)).matches();
   }
 
   /// A health check with defaults for fields that are unset or 0, as in Docker. Agents apply the

@@ -19,8 +19,8 @@ final class HealthcheckRules {
 
   private HealthcheckRules() {}
 
-  /// A container may leave the test to its image. As in Docker, its test of an unknown kind is
-  /// none.
+  /// A container may leave the test to its image. As in Docker, a test that names no kind never
+  /// runs.
   static void check(ServiceSpec spec) throws Rejection {
     var container = spec.getTaskTemplate().getContainerSpec();
     var check = container.getHealthcheck();

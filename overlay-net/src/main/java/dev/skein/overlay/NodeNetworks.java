@@ -6,6 +6,7 @@ import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Doctor;
 import dev.skein.overlay.wiring.Fabric;
+import dev.skein.overlay.wiring.PeerWatch;
 import dev.skein.overlay.wiring.Sandbox;
 import dev.skein.overlay.wiring.Support;
 import dev.skein.overlay.wiring.Underlay;
@@ -51,6 +52,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final LongSupplier nanoTime;
   private final Support support;
   private final Fabric fabric;
+  private final PeerWatch watch;
   private final Thread keeper;
   private final Object reconnecting = new Object();
   private final Semaphore work = new Semaphore(0);
@@ -58,6 +60,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final AtomicReference<@Nullable Runnable> unanswered = new AtomicReference<>();
   private NetworkTable incoming = NetworkTable.EMPTY;
   private volatile NetworkTable table = NetworkTable.EMPTY;
+  private Set<String> lost = Set.of();
+
+  /// The table that the kernel follows: it avoids the lost nodes.
+  private volatile NetworkTable served = NetworkTable.EMPTY;
+
   private Consumer<NetworkTable> listener = _ -> {};
   private volatile boolean closed;
 
@@ -73,9 +80,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.hostPorts = hostPorts;
     this.nanoTime = nanoTime;
     support = Support.of(node, wireGuard);
-    fabric = new Fabric(node, support.wireGuard(), () -> table);
+    fabric = new Fabric(node, support.wireGuard(), () -> served);
+    watch = new PeerWatch(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
       table = fabric.recover();
+      served = table;
       unclaimed.addAll(fabric.sandboxes().keySet());
     }
     renewKey();
@@ -283,10 +292,17 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     incoming = incoming.with(part);
     if (!part.getMore()) {
       table = incoming;
+      served = incoming.avoiding(lost);
       unanswered.set(applied);
       work.release();
       listener.accept(incoming);
     }
+  }
+
+  private synchronized void avoid(Set<String> nodeIds) {
+    lost = nodeIds;
+    served = table.avoiding(lost);
+    work.release();
   }
 
   private void keep() {
@@ -315,6 +331,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   private void converge(boolean repair) {
     var answer = unanswered.getAndSet(null);
+    if (!table.networks().isEmpty()) {
+      watch.start();
+    }
     if (repair) {
       fabric.repair();
     } else {
@@ -336,6 +355,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    watch.close();
     work.release();
     try {
       keeper.join();

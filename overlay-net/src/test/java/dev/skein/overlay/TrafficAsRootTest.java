@@ -41,6 +41,33 @@ final class TrafficAsRootTest {
   }
 
   @Test
+  void aVirtualIpAvoidsADeadNodeThatTheManagersStillList() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    hosts.service("net", "web", "10.0.1.9");
+    hosts.service("net", "db", "10.0.1.10");
+    var one = hosts.host();
+    var two = hosts.host();
+    var caller = one.task("caller", "net", "10.0.1.2/24");
+    one.task("web.1", "net", "10.0.1.3/24");
+    two.task("web.2", "net", "10.0.1.4/24");
+    two.task("db.1", "net", "10.0.1.5/24");
+    caller.nft(
+        "table ip seen { chain c { type filter hook input priority 0; tcp flags rst counter; }; }");
+    Hosts.await(
+        "an answered probe", () -> !caller.run("nft", "list table ip seen").contains("packets 0"));
+
+    hosts.wire.ip(List.of("link set h2 nomaster"));
+    for (var i = 0; i < 4; i++) {
+      assertThat(get(caller, "10.0.1.9")).startsWith("web.1");
+    }
+    Hosts.await("the node is avoided", () -> dig(caller, "tasks.web").equals(List.of("10.0.1.3")));
+    assertThat(dig(caller, "tasks.db")).containsExactly("10.0.1.5");
+
+    hosts.wire.ip(List.of("link set h2 master br0"));
+    Hosts.await("the node is used again", () -> get(caller, "10.0.1.9").startsWith("web.2"));
+  }
+
+  @Test
   void networksWithTheSameSubnetStayApart() throws IOException {
     hosts.network("red", "10.0.1.0/24");
     hosts.network("blue", "10.0.1.0/24");

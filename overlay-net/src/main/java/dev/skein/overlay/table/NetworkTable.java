@@ -5,6 +5,7 @@ import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /// All that a node knows of the cluster's networks. Immutable.
@@ -37,6 +38,17 @@ public record NetworkTable(
         Collections.unmodifiableMap(newPeers),
         update.getComplete() ? update.getDataPathPort() : port,
         update.hasIngress() ? update.getIngress() : base.ingress);
+  }
+
+  /// This table with the endpoints of these nodes left out of [Overlay#ready], where a service has
+  /// others. [#whole] stays the same.
+  public NetworkTable avoiding(Set<String> nodeIds) {
+    if (nodeIds.isEmpty()) {
+      return this;
+    }
+    var changed = new TreeMap<>(networks);
+    changed.replaceAll((_, overlay) -> overlay.avoiding(nodeIds));
+    return new NetworkTable(Collections.unmodifiableMap(changed), peers, port, ingress);
   }
 
   /// The update that turns any table into this one.

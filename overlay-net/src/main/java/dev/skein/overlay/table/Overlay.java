@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /// One network with its services and endpoints, each ordered by id. Immutable.
@@ -60,6 +61,17 @@ public final class Overlay {
     delta.getEndpointsList().forEach(endpoint -> newEndpoints.put(endpoint.getId(), endpoint));
     return new Overlay(
         delta.hasNetwork() ? delta.getNetwork() : network, newServices, newEndpoints);
+  }
+
+  /// This network with no traffic for these nodes, except for services that are nowhere else.
+  Overlay avoiding(Set<String> nodeIds) {
+    var avoiding = new Overlay(network, services, endpoints);
+    avoiding.readyByService.replaceAll(
+        (_, all) -> {
+          var rest = all.stream().filter(each -> !nodeIds.contains(each.getNodeId())).toList();
+          return rest.isEmpty() ? all : rest;
+        });
+    return avoiding.readyByService.equals(readyByService) ? this : avoiding;
   }
 
   NetworkDelta whole() {

@@ -24,7 +24,7 @@ import java.util.function.Supplier;
 public final class Doctor {
 
   /// Above the ephemeral ports, so very likely closed.
-  private static final int CLOSED_PORT = 61_054;
+  static final int CLOSED_PORT = 61_054;
 
   private static final int HEADER_BYTES = 20 + 8;
   private static final int TRIES = 3;

@@ -71,10 +71,20 @@ public final class Sandbox {
         // As in Docker, every user may listen on port 80 and ping.
         .sysctl(
             Map.of(
-                "net.ipv4.ip_unprivileged_port_start", "0",
-                "net.ipv4.ping_group_range", "0 65535",
-                "net.ipv6.conf.default.accept_dad", "0",
-                "net.ipv6.conf.default.accept_ra", "0"));
+                "net.ipv4.ip_unprivileged_port_start",
+                "0",
+                "net.ipv4.ping_group_range",
+                "0 65535",
+                // An unanswered attempt is forgotten before it is repeated, so a virtual IP chooses
+                // anew.
+                "net.netfilter.nf_conntrack_tcp_timeout_syn_sent",
+                "1",
+                "net.netfilter.nf_conntrack_sctp_timeout_closed",
+                "1",
+                "net.ipv6.conf.default.accept_dad",
+                "0",
+                "net.ipv6.conf.default.accept_ra",
+                "0"));
     try (var netlink = new Netlink(namespace)) {
       netlink.raise("lo");
     }

@@ -1,13 +1,11 @@
 package dev.skein.overlay.kernel;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.HexFormat;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Sets up links in one namespace by rtnetlink(7). It has only the requests that every task's start
@@ -15,11 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// constants have the names of the kernel's headers. Not thread-safe.
 public final class Netlink implements AutoCloseable {
 
-  private static final int HEADER_BYTES = 16;
-  private static final int REQUEST_BYTES_MAX = 256;
-  private static final int NLMSG_ERROR = 2;
-  private static final int NLM_F_REQUEST = 0x1;
-  private static final int NLM_F_ACK = 0x4;
   private static final int NLM_F_REPLACE = 0x100;
   private static final int NLM_F_EXCL = 0x200;
   private static final int NLM_F_CREATE = 0x400;
@@ -56,16 +49,16 @@ public final class Netlink implements AutoCloseable {
   private static final int RTA_OIF = 4;
   private static final int RTA_GATEWAY = 5;
 
-  private final int socket;
+  private final NetlinkSocket socket;
 
   /// Opens a socket, which keeps the namespace alive until [#close].
   public Netlink(Namespace namespace) throws IOException {
-    socket = namespace.call(SystemCalls::routeSocket);
+    socket = new NetlinkSocket(namespace, NetlinkSocket.NETLINK_ROUTE);
   }
 
   /// Whether a link has this name.
   public boolean has(String link) throws IOException {
-    return errno(exchange(RTM_GETLINK, 0, link(link, 0))) == 0;
+    return socket.exchange(new Body().message(RTM_GETLINK, 0, link(link, 0))).errno() == 0;
   }
 
   /// Makes a veth pair, with both ends down.
@@ -84,7 +77,7 @@ public final class Netlink implements AutoCloseable {
               .with(IFLA_MTU, mtu)
               .with(IFLA_ADDRESS, HexFormat.ofDelimiter(":").parseHex(mac))
               .with(IFLA_LINKINFO, kind.bytes());
-      ask("add link " + link, RTM_NEWLINK, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, near);
+      ask("add link " + link, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, near);
     } finally {
       SystemCalls.close(descriptor);
     }
@@ -92,18 +85,18 @@ public final class Netlink implements AutoCloseable {
 
   /// Brings a link up.
   public void raise(String link) throws IOException {
-    ask("bring up " + link, RTM_NEWLINK, NLM_F_ACK, link(link, IFF_UP));
+    ask("bring up " + link, RTM_NEWLINK, 0, link(link, IFF_UP));
   }
 
   /// Makes a link a port of a bridge.
   public void setMaster(String link, String bridge) throws IOException {
     var body = link(link, 0).with(IFLA_MASTER, index(bridge));
-    ask("add " + link + " to " + bridge, RTM_NEWLINK, NLM_F_ACK, body);
+    ask("add " + link + " to " + bridge, RTM_NEWLINK, 0, body);
   }
 
   /// Puts a link into a link group.
   public void setGroup(String link, int group) throws IOException {
-    ask("set the group of " + link, RTM_NEWLINK, NLM_F_ACK, link(link, 0).with(IFLA_GROUP, group));
+    ask("set the group of " + link, RTM_NEWLINK, 0, link(link, 0).with(IFLA_GROUP, group));
   }
 
   /// Adds or replaces an address, which is usable at once.
@@ -118,7 +111,7 @@ public final class Netlink implements AutoCloseable {
       var last = ByteBuffer.wrap(address.getAddress());
       body.with(IFA_BROADCAST, last.putInt(0, last.getInt(0) | (-1 >>> prefixLength)).array());
     }
-    ask("add an address to " + link, RTM_NEWADDR, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, body);
+    ask("add an address to " + link, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, body);
   }
 
   /// Adds or replaces a route.
@@ -136,11 +129,11 @@ public final class Netlink implements AutoCloseable {
     if (gateway != null) {
       body.with(RTA_GATEWAY, gateway.getAddress());
     }
-    ask("add a route to " + link, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, body);
+    ask("add a route to " + link, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, body);
   }
 
   private int index(String link) throws IOException {
-    return ask("find " + link, RTM_GETLINK, 0, link(link, 0)).getInt(HEADER_BYTES + Integer.BYTES);
+    return ask("find " + link, RTM_GETLINK, 0, link(link, 0)).getFirst().getInt(Integer.BYTES);
   }
 
   /// An `ifinfomsg` that sets these flags and leaves the others.
@@ -152,68 +145,12 @@ public final class Netlink implements AutoCloseable {
     return address instanceof Inet4Address ? AF_INET : AF_INET6;
   }
 
-  private ByteBuffer ask(String what, int type, int flags, Body body) throws IOException {
-    var answer = exchange(type, flags, body);
-    if (errno(answer) != 0) {
-      throw SystemCalls.failure(what, errno(answer));
-    }
-    return answer;
-  }
-
-  /// Each request has exactly one answer: what it asks for, an acknowledgement or an error.
-  private ByteBuffer exchange(int type, int flags, Body body) throws IOException {
-    var content = body.bytes();
-    var request = ByteBuffer.allocate(HEADER_BYTES + content.length).order(ByteOrder.nativeOrder());
-    request.putInt(request.capacity()).putShort((short) type);
-    request.putShort((short) (NLM_F_REQUEST | flags)).put(HEADER_BYTES, content);
-    return ByteBuffer.wrap(SystemCalls.exchange(socket, request.array(), 2 * HEADER_BYTES))
-        .order(ByteOrder.nativeOrder());
-  }
-
-  private static int errno(ByteBuffer answer) {
-    return answer.getShort(Integer.BYTES) == NLMSG_ERROR ? -answer.getInt(HEADER_BYTES) : 0;
+  private List<ByteBuffer> ask(String what, int type, int flags, Body body) throws IOException {
+    return socket.exchange(new Body().message(type, flags, body)).orFail(what);
   }
 
   @Override
   public void close() throws IOException {
-    SystemCalls.close(socket);
-  }
-
-  /// The fields of a C structure, then attributes.
-  private static final class Body {
-    private final ByteBuffer buffer =
-        ByteBuffer.allocate(REQUEST_BYTES_MAX).order(ByteOrder.nativeOrder());
-
-    Body octets(int... values) {
-      for (var value : values) {
-        buffer.put((byte) value);
-      }
-      return this;
-    }
-
-    Body word(int value) {
-      buffer.putInt(value);
-      return this;
-    }
-
-    Body with(int attribute, int value) {
-      return with(attribute, new Body().word(value).bytes());
-    }
-
-    Body with(int attribute, String value) {
-      return with(attribute, (value + '\0').getBytes(UTF_8));
-    }
-
-    Body with(int attribute, byte[] value) {
-      buffer.putShort((short) (Integer.BYTES + value.length)).putShort((short) attribute);
-      buffer.put(value).put(new byte[Math.floorMod(-value.length, Integer.BYTES)]);
-      return this;
-    }
-
-    byte[] bytes() {
-      var bytes = new byte[buffer.position()];
-      buffer.get(0, bytes);
-      return bytes;
-    }
+    socket.close();
   }
 }

@@ -9,8 +9,13 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /// The system calls for network namespaces and netlink, which the JDK lacks. They act on the
 /// calling thread.
@@ -22,7 +27,17 @@ final class SystemCalls {
   private static final long MNT_DETACH_NOFOLLOW = 0x2 | 0x8;
   private static final long AF_NETLINK = 16;
   private static final long SOCK_RAW_CLOEXEC = 0x3 | 0x80000;
-  private static final long NETLINK_ROUTE = 0;
+  private static final long SOL_SOCKET = 1;
+  private static final long SO_SNDBUF = 7;
+  private static final long SO_SNDBUFFORCE = 32;
+  private static final long MSG_DONTWAIT = 0x40;
+  private static final int EAGAIN = 11;
+  private static final int ENOBUFS = 105;
+
+  /// Netlink cuts listings to this size. Only errors are longer: they repeat the request.
+  private static final int DATAGRAM_BYTES = 8192;
+
+  private static final Map<String, MemorySegment> FUNCTIONS = new ConcurrentHashMap<>();
   private static final long ERRNO =
       Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
 
@@ -70,17 +85,43 @@ final class SystemCalls {
     call("close", descriptor);
   }
 
-  static int routeSocket() throws IOException {
-    return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, NETLINK_ROUTE);
+  static int netlinkSocket(int protocol) throws IOException {
+    return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, protocol);
   }
 
-  /// Sends a datagram and returns the first bytes of the answer; the kernel drops the rest.
-  static byte[] exchange(int socket, byte[] request, int answerBytes) throws IOException {
+  /// In a user namespace the size stays within `net.core.wmem_max`.
+  static void setSendBuffer(int socket, int bytes) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var size = arena.allocateFrom(JAVA_INT, bytes).address();
+      if (attempt("setsockopt", socket, SOL_SOCKET, SO_SNDBUFFORCE, size, Integer.BYTES) < 0) {
+        call("setsockopt", socket, SOL_SOCKET, SO_SNDBUF, size, Integer.BYTES);
+      }
+    }
+  }
+
+  /// Sends a datagram and returns all that have arrived by then.
+  static List<byte[]> exchange(int socket, byte[] request) throws IOException {
     try (var arena = Arena.ofConfined()) {
       call("send", socket, arena.allocateFrom(JAVA_BYTE, request).address(), request.length);
-      var answer = arena.allocate(answerBytes);
-      call("recv", socket, answer.address(), answerBytes);
-      return answer.toArray(JAVA_BYTE);
+      var buffer = arena.allocate(DATAGRAM_BYTES);
+      var answers = new ArrayList<byte[]>();
+      var overflowed = false;
+      int result;
+      while ((result = attempt("recv", socket, buffer.address(), DATAGRAM_BYTES, MSG_DONTWAIT))
+          != -EAGAIN) {
+        if (result >= 0) {
+          answers.add(buffer.asSlice(0, result).toArray(JAVA_BYTE));
+        } else if (result == -ENOBUFS && !overflowed) {
+          // A batch had very many errors. The first ones follow.
+          overflowed = true;
+        } else {
+          throw failure("recv", -result);
+        }
+      }
+      if (overflowed && answers.isEmpty()) {
+        throw failure("recv", ENOBUFS);
+      }
+      return answers;
     }
   }
 
@@ -101,8 +142,18 @@ final class SystemCalls {
     return new IOException(what + ": " + reason);
   }
 
-  /// @param arguments numbers, or objects that are passed as C strings
   private static int call(String name, Object... arguments) throws IOException {
+    var result = attempt(name, arguments);
+    if (result < 0) {
+      throw failure("%s(%s)".formatted(name, arguments[0]), -result);
+    }
+    return result;
+  }
+
+  /// Returns the result, or the negative `errno`.
+  ///
+  /// @param arguments numbers, or objects that are passed as C strings
+  private static int attempt(String name, Object... arguments) {
     try (var arena = Arena.ofConfined()) {
       var words = new long[5];
       for (var i = 0; i < arguments.length; i++) {
@@ -111,17 +162,15 @@ final class SystemCalls {
                 ? number.longValue()
                 : arena.allocateFrom(arguments[i].toString()).address();
       }
-      var function = Linker.nativeLinker().defaultLookup().findOrThrow(name);
+      var function =
+          FUNCTIONS.computeIfAbsent(name, Linker.nativeLinker().defaultLookup()::findOrThrow);
       var state = arena.allocate(Linker.Option.captureStateLayout());
       var result =
           (int)
               FUNCTION.invokeExact(
                   function, state, words[0], words[1], words[2], words[3], words[4]);
-      if (result < 0) {
-        throw failure("%s(%s)".formatted(name, arguments[0]), state.get(JAVA_INT, ERRNO));
-      }
-      return result;
-    } catch (IOException | RuntimeException | Error e) {
+      return result < 0 ? -state.get(JAVA_INT, ERRNO) : result;
+    } catch (RuntimeException | Error e) {
       throw e;
     } catch (Throwable e) {
       throw new IllegalStateException("a C function threw", e);

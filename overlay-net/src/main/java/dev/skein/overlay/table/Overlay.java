@@ -4,6 +4,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkService;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -13,6 +14,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /// One network with its services and endpoints, each ordered by id. Immutable.
 public final class Overlay {
@@ -25,6 +27,7 @@ public final class Overlay {
   private final Map<String, List<NetworkService>> servicesByName = new HashMap<>();
   private final Map<String, List<NetworkEndpoint>> endpointsByName = new HashMap<>();
   private final Map<String, List<NetworkEndpoint>> readyByService = new HashMap<>();
+  private volatile @Nullable Map<InetAddress, List<InetAddress>> virtualIps;
 
   private Overlay(
       Network network,
@@ -111,5 +114,27 @@ public final class Overlay {
   /// The endpoints that get the service's traffic.
   public List<NetworkEndpoint> ready(NetworkService service) {
     return List.copyOf(readyByService.getOrDefault(service.getServiceId(), List.of()));
+  }
+
+  /// Each virtual IP with the addresses of its family that get its traffic. All tasks share it.
+  ///
+  /// @throws IllegalArgumentException if an address is invalid
+  public Map<InetAddress, List<InetAddress>> virtualIps() {
+    var known = virtualIps;
+    if (known == null) {
+      var all = new HashMap<InetAddress, List<InetAddress>>();
+      for (var service : services()) {
+        for (var text : service.getVirtualIpsList()) {
+          var vip = InetAddress.ofLiteral(text);
+          var addresses = ready(service).stream().flatMap(each -> each.getAddressesList().stream());
+          all.put(
+              vip,
+              addresses.map(InetAddress::ofLiteral).filter(vip.getClass()::isInstance).toList());
+        }
+      }
+      known = Collections.unmodifiableMap(all);
+      virtualIps = known;
+    }
+    return known;
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import com.google.protobuf.ByteString;
 import dev.skein.overlay.kernel.Firewall;
+import dev.skein.overlay.kernel.NftChains;
 import dev.skein.overlay.kernel.Router;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -36,10 +37,7 @@ public final class Fabric {
   private static final Logger LOG = LoggerFactory.getLogger(Fabric.class);
   private static final String TABLE_FILE = "table";
 
-  /// Tasks whose own rules one repair checks; they take turns, because each costs a process.
-  private static final int TASK_CHECKS = 4;
-
-  /// Tasks that change at the same time; `nft` and `ip` spend much of their time waiting.
+  /// Tasks that are removed at the same time; the kernel pauses for each.
   private static final int TASKS_AT_ONCE = 8;
 
   /// Guards the links and the files. Rules take far longer, so they have locks of their own, which
@@ -52,11 +50,11 @@ public final class Fabric {
   private final Switch bridges;
   private final Uplinks uplinks;
   private final Rules rules;
+  private final NftChains ports;
   private final Map<String, Sandbox> sandboxes = new ConcurrentSkipListMap<>();
   private final Queue<Sandbox> released = new ConcurrentLinkedQueue<>();
   private final Map<String, String> problems = new ConcurrentSkipListMap<>();
   private NetworkTable stored = NetworkTable.EMPTY;
-  private int turn;
 
   private interface Step {
     void run() throws IOException;
@@ -71,6 +69,7 @@ public final class Fabric {
     bridges = new Switch(node, wireGuard);
     uplinks = new Uplinks(node);
     rules = new Rules(node.host(), "skein_" + node.tag());
+    ports = new NftChains(node.host(), "skein_" + node.tag() + "_ports");
   }
 
   /// Reads what an earlier daemon left, and returns its last table. Changes nothing.
@@ -199,8 +198,11 @@ public final class Fabric {
       if (isUnused()) {
         return;
       }
-      var chains = HostRules.of(node, table.get(), records());
+      var records = records();
+      ports.apply(PortRules.of(node, records));
+      var chains = HostRules.of(node, table.get(), records);
       if (check) {
+        ports.repair();
         rules.repair(chains);
       } else {
         rules.apply(chains);
@@ -265,7 +267,7 @@ public final class Fabric {
   }
 
   private void serve(List<Sandbox> tasks, boolean check) {
-    inParallel(tasks, task -> attempt(part(task) + ", rules", () -> task.serve(table, check)));
+    tasks.forEach(task -> attempt(part(task) + ", rules", () -> task.serve(table, check)));
   }
 
   private static void inParallel(List<Sandbox> tasks, Consumer<Sandbox> change) {
@@ -283,7 +285,7 @@ public final class Fabric {
   /// Like [#follow], but compares with the kernel, and so restores what others have changed.
   public void repair() {
     var all = rewire(true);
-    serve(all, false);
+    serve(all, true);
     if (!all.isEmpty()) {
       attempt("host rules", () -> applyHostRules(true));
       attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
@@ -291,8 +293,6 @@ public final class Fabric {
     if (all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent())) {
       attempt("forwarding", () -> Router.repair(node.host()));
     }
-    turn = turn + TASK_CHECKS < all.size() ? turn + TASK_CHECKS : 0;
-    serve(all.stream().skip(turn).limit(TASK_CHECKS).toList(), true);
   }
 
   private void repairUplinks(List<Sandbox> all) throws IOException {
@@ -340,6 +340,7 @@ public final class Fabric {
     }
     bridges.prune(List.of(), NetworkTable.EMPTY);
     synchronized (rules) {
+      ports.delete();
       rules.delete();
     }
     if (uplinks.present().isEmpty()) {
@@ -357,6 +358,9 @@ public final class Fabric {
   /// Stops the name servers. All else works on without the daemon.
   public void stopServing() {
     sandboxes.values().forEach(sandbox -> attempt(part(sandbox), sandbox::stopServing));
+    synchronized (rules) {
+      attempt("host rules", ports::close);
+    }
   }
 
   private static String part(Sandbox sandbox) {

@@ -3,18 +3,14 @@ package dev.skein.overlay.wiring;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Rules.Chain;
-import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.SandboxRecord;
 import java.net.InetAddress;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/// The rules in the node's own namespace: the tasks' ports, their way out, their isolation, and who
-/// may send VXLAN. Nodes that share a namespace have the same rules for uplinks. Pure.
+/// The rules in the node's own namespace: the tasks' way out, their isolation, and who may send
+/// VXLAN. Nodes that share a namespace have the same rules for uplinks. Pure.
 final class HostRules {
 
   private static final String UPLINKS = "\"" + Uplinks.PREFIX + "*\"";
@@ -24,53 +20,16 @@ final class HostRules {
   private HostRules() {}
 
   static Map<String, Chain> of(Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
-    var ports = new ArrayList<String>();
-    var zones = new ArrayList<String>();
-    for (var sandbox : sandboxes) {
-      for (var port : sandbox.getPortsList()) {
-        var match = match(node, port);
-        ports.add(
-            "%s dnat ip to %s:%d"
-                .formatted(match, Uplinks.address(sandbox.getUplink()), port.getTargetPort()));
-        if (match.startsWith("udp")) {
-          // In a zone of its own the task also gets the flows that went to its predecessor.
-          zones.add(match + " ct original zone set " + sandbox.getUplink());
-        }
-      }
-    }
-    var toPorts = "fib daddr type local goto ports";
-    // A neighbour can address our loopback, and the kernel would notice only after the translation.
-    var fromOutside = "ip daddr != 127.0.0.0/8 " + toPorts;
     return Map.of(
-        "ports", new Chain("", ports),
-        "guard",
-            new Chain(
-                "filter hook prerouting priority -300",
-                Stream.concat(guard(), zones.stream()).toList()),
-        "zones", new Chain("filter hook output priority -300", zones),
-        // The routing mesh, at -100, comes first.
-        "prerouting", new Chain("nat hook prerouting priority -90", List.of(fromOutside)),
-        "output", new Chain("nat hook output priority -90", List.of(toPorts)),
+        "guard", new Chain("filter hook prerouting priority -300", guard()),
         "input", new Chain("filter hook input priority 0", input(node, table, sandboxes)),
         "forward", new Chain("filter hook forward priority 0", forward(table)),
         "postrouting", new Chain("nat hook postrouting priority 110", masquerade()));
   }
 
-  private static String match(Underlay node, PortConfig port) {
-    var protocol =
-        port.getProtocolValue() == 0
-            ? "tcp"
-            : port.getProtocol().name().replace("PROTOCOL_", "").toLowerCase(Locale.ROOT);
-    var address =
-        node.everyAddress() && port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
-            ? "meta nfproto ipv4 fib daddr type local"
-            : "ip daddr " + node.address().getHostAddress();
-    return "%s dport %d %s".formatted(protocol, port.getPublishedPort(), address);
-  }
-
   /// A task sends from its own address only, and never to the node's loopback (CVE-2020-8558).
-  private static Stream<String> guard() {
-    return Stream.of(
+  private static List<String> guard() {
+    return List.of(
         "iifname " + UPLINKS + " ip daddr 127.0.0.0/8 drop",
         "iifname " + UPLINKS + " fib saddr . iif oif missing drop");
   }

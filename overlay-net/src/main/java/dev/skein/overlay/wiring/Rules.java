@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// An nftables table of our own. Each change is one transaction that rewrites only the chains that
-/// differ. Not thread-safe.
+/// An nftables table that rarely changes, in the words of `nft`. Each change is one transaction
+/// that rewrites only the chains that differ. Not thread-safe.
 final class Rules {
 
   private static final Pattern CHAIN = Pattern.compile("(?m)^\\s*chain ([\\w.-]+) \\{");

@@ -5,6 +5,7 @@ import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.Upstream;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.kernel.Netlink;
+import dev.skein.overlay.kernel.NftChains;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.SandboxRecord;
@@ -33,7 +34,7 @@ public final class Sandbox {
   private final String id;
   private final Namespace namespace;
   private final Path file;
-  private final Rules rules;
+  private final NftChains rules;
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
   private @Nullable List<Overlay> balanced;
@@ -44,7 +45,7 @@ public final class Sandbox {
     this.id = Words.name(id);
     namespace = new Namespace(node.directory().resolve(id + SUFFIX));
     file = node.directory().resolve(id + ".record");
-    rules = new Rules(namespace, "skein");
+    rules = new NftChains(namespace, "skein");
   }
 
   String id() {
@@ -113,12 +114,20 @@ public final class Sandbox {
       return;
     }
     var networks = networks(table.get());
-    if (check) {
-      rules.repair(TaskRules.of(networks, id.hashCode()));
-    } else if (!networks.equals(balanced)) {
+    var changed = !networks.equals(balanced);
+    balanced = null;
+    if (changed) {
       rules.apply(TaskRules.of(networks, id.hashCode()));
     }
+    if (check) {
+      rules.repair();
+    }
     balanced = networks;
+    serveNames(table);
+  }
+
+  /// The part of [#serve] that ends with the daemon. Thread-safe.
+  synchronized void serveNames(Supplier<NetworkTable> table) throws IOException {
     if (names == null) {
       names = new NameServer(namespace, () -> networks(table.get()), this::upstream);
     }
@@ -145,8 +154,8 @@ public final class Sandbox {
 
   synchronized void stopServing() throws IOException {
     stopped = true;
-    if (names != null) {
-      names.close();
+    try (rules;
+        var _ = names) {
       names = null;
     }
   }

@@ -1,103 +1,120 @@
 package dev.skein.overlay.wiring;
 
+import static dev.skein.overlay.kernel.NftRule.ANY;
+import static dev.skein.overlay.kernel.NftRule.ICMP;
+import static dev.skein.overlay.kernel.NftRule.TCP;
+import static dev.skein.overlay.kernel.NftRule.UDP;
+
 import dev.skein.overlay.dns.NameServer;
+import dev.skein.overlay.kernel.NftBatch.Hook;
+import dev.skein.overlay.kernel.NftChains.Chain;
+import dev.skein.overlay.kernel.NftRule;
 import dev.skein.overlay.table.Overlay;
-import dev.skein.overlay.wiring.Rules.Chain;
-import dev.skein.proto.v1.NetworkService;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.stream.IntStream;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /// The rules in a task's namespace: the way to its name server, and a chain for each virtual IP
 /// that picks a ready endpoint in turn. Pure.
 final class TaskRules {
 
+  private static final Inet4Address NAMES = Inet4Address.ofLiteral(NameServer.ADDRESS);
+  private static final byte ICMP_UNREACHABLE = 3;
+  private static final int TCP_SEQUENCE = 4;
+  private static final int TCP_FLAGS = 13;
+  private static final byte RST_ACK = 0x14;
+
+  private static final Chain<?> REFUSE = Chain.fixed(null, ANY.reset(), ANY.reject());
+
+  /// While the daemon restarts the kernel refuses queries, and resolvers would fail at once. When
+  /// they hear nothing, they ask again. Only the reset of a SYN has the sequence number 0.
+  private static final List<NftRule> HIDE_REFUSALS =
+      List.of(
+          ANY.from(NAMES).protocol(ICMP).header(0, ICMP_UNREACHABLE).drop(),
+          ANY.from(NAMES)
+              .protocol(TCP)
+              .header(TCP_FLAGS, RST_ACK)
+              .header(TCP_SEQUENCE, new byte[4])
+              .drop());
+
   private TaskRules() {}
 
   /// @param start shifts the turns, so that not every task's first connection goes to one replica
-  static Map<String, Chain> of(List<Overlay> networks, int start) {
-    var chains = new HashMap<String, Chain>();
-    var zones = new ArrayList<String>();
-    var refusals = new ArrayList<String>();
-    var output = new ArrayList<String>();
-    output.add(
-        "ip daddr %1$s meta l4proto { tcp, udp } th dport 53 dnat ip to %1$s:%2$d"
-            .formatted(NameServer.ADDRESS, NameServer.PORT));
-    for (var family : List.of("ip", "ip6")) {
-      var vips = targets(networks, family);
-      if (!vips.isEmpty()) {
-        vips.forEach((vip, targets) -> chains.put(chain(vip), balance(family, targets, start)));
-        var to = family + " daddr ";
-        output.add(
-            to
-                + "vmap "
-                + Words.set(vips.keySet().stream().map(vip -> vip + " : goto " + chain(vip))));
-        zones.add(
-            "meta l4proto udp ct original zone set "
-                + to
-                + "map "
-                + Words.set(
-                    vips.entrySet().stream()
-                        .map(vip -> vip.getKey() + " : " + zone(vip.getValue()))));
-        // Only a virtual IP without a ready endpoint is still the destination by now.
-        refusals.add(to + Words.set(vips.keySet().stream()) + " goto refuse");
-      }
-    }
-    chains.put("zones", new Chain("filter hook output priority -300", zones));
-    chains.put("output", new Chain("nat hook output priority -100", output));
-    chains.put("unready", new Chain("filter hook output priority 0", refusals));
-    chains.put(
-        "refuse", new Chain("", List.of("meta l4proto tcp reject with tcp reset", "reject")));
+  static Map<String, Chain<?>> of(List<Overlay> networks, int start) {
+    var vips = new HashMap<InetAddress, List<InetAddress>>();
+    networks.forEach(overlay -> vips.putAll(overlay.virtualIps()));
+    var chains = new HashMap<String, Chain<?>>();
+    vips.forEach(
+        (vip, ready) ->
+            chains.put(chain(vip), new Chain<>(null, ready, all -> balance(all, start))));
+    chains.put("zones", new Chain<>(Hook.output("filter", -300), vips, TaskRules::beforeTracking));
+    chains.put("output", new Chain<>(Hook.output("nat", -100), vips.keySet(), TaskRules::output));
+    chains.put("unready", new Chain<>(Hook.output("filter", 0), vips.keySet(), TaskRules::unready));
+    chains.put("refuse", REFUSE);
     return chains;
+  }
+
+  private static List<NftRule> beforeTracking(Map<InetAddress, List<InetAddress>> vips) {
+    var rules = new ArrayList<>(HIDE_REFUSALS);
+    for (var family : byFamily(vips.keySet())) {
+      var zones = new HashMap<InetAddress, Integer>();
+      family.forEach(vip -> zones.put(vip, zone(vips.getOrDefault(vip, List.of()))));
+      rules.add(ANY.protocol(UDP).zoneByDestination(zones));
+    }
+    return rules;
   }
 
   /// A UDP flow never ends, so it would stay with an endpoint that is gone. Each set of endpoints
   /// therefore has its own conntrack zone, 1 to 65535, in which flows begin anew.
-  private static int zone(List<String> targets) {
-    return 1 + Integer.parseInt(Words.digest(targets.toString()), 0, 7, 16) % 0xffff;
-  }
-
-  private static Map<String, List<String>> targets(List<Overlay> networks, String family) {
-    var targets = new TreeMap<String, List<String>>();
-    for (var overlay : networks) {
-      for (var service : overlay.services()) {
-        only(family, service.getVirtualIpsList())
-            .forEach(vip -> targets.put(vip, ready(overlay, service, family)));
-      }
+  private static int zone(List<InetAddress> targets) {
+    var hash = 0L;
+    for (var target : targets) {
+      // Fibonacci hashing; a list's own hash is often the same for neighbouring addresses.
+      hash = (hash + target.hashCode()) * 0x9e3779b97f4a7c15L;
     }
-    return targets;
+    return 1 + (int) ((hash >>> 32) % 0xffff);
   }
 
-  private static List<String> ready(Overlay overlay, NetworkService service, String family) {
-    return overlay.ready(service).stream()
-        .flatMap(endpoint -> only(family, endpoint.getAddressesList()).stream())
-        .toList();
+  /// Only a connection's first packet walks these.
+  private static List<NftRule> output(Set<InetAddress> vips) {
+    var server = new InetSocketAddress(NAMES, NameServer.PORT);
+    var rules = new ArrayList<NftRule>();
+    rules.add(ANY.to(NAMES).protocol(UDP).toPort(53).dnat(server));
+    rules.add(ANY.to(NAMES).protocol(TCP).toPort(53).dnat(server));
+    vips.forEach(vip -> rules.add(ANY.to(vip).goTo(chain(vip))));
+    return rules;
   }
 
-  private static List<String> only(String family, List<String> addresses) {
-    return addresses.stream()
-        .map(Words::address)
-        .filter(address -> Words.family(address).equals(family))
-        .map(address -> address.getHostAddress())
-        .toList();
+  /// Only a virtual IP without a ready endpoint is still the destination by now.
+  private static List<NftRule> unready(Set<InetAddress> vips) {
+    return byFamily(vips).stream().map(family -> ANY.toAny(family).goTo("refuse")).toList();
   }
 
-  private static Chain balance(String family, List<String> targets, int start) {
+  private static List<NftRule> balance(List<InetAddress> targets, int start) {
     if (targets.isEmpty()) {
-      return new Chain("", List.of());
+      return List.of();
     }
-    var turns = new ArrayList<>(targets);
+    var turns = new ArrayList<InetSocketAddress>();
+    targets.forEach(target -> turns.add(new InetSocketAddress(target, 0)));
     Collections.rotate(turns, start);
-    var map = Words.set(IntStream.range(0, turns.size()).mapToObj(i -> i + " : " + turns.get(i)));
-    return new Chain(
-        "", List.of("dnat %s to numgen inc mod %d map %s".formatted(family, turns.size(), map)));
+    // A packet that is in the chain just when it is replaced may find the old map empty.
+    var first = ANY.dnat(turns.getFirst());
+    return turns.size() == 1 ? List.of(first) : List.of(ANY.dnatInTurn(turns), first);
   }
 
-  private static String chain(String vip) {
-    return "vip_" + vip.replace(':', '_');
+  private static Collection<List<InetAddress>> byFamily(Set<InetAddress> addresses) {
+    return addresses.stream().collect(Collectors.groupingBy(Words::family)).values();
+  }
+
+  private static String chain(InetAddress vip) {
+    return "vip_" + vip.getHostAddress().replace(':', '_');
   }
 }

@@ -4,3 +4,4 @@
 #hostname: web-1
 #data-root: /var/lib/skein
 #label: [disk=ssd, zone=a]
+#metrics-addr: 10.0.0.5:9323

@@ -8,10 +8,16 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param socket the unix socket's path
 /// @param tls an additional TCP listener; null for the socket alone
+/// @param metrics a plain TCP listener for metrics and health checks only; null for none
 /// @param stateDirectory the daemon's state directory; only displayed
 /// @param version this program's version; only displayed
 public record ApiConfig(
-    Path socket, @Nullable Tls tls, Path stateDirectory, String version, ApiLimits limits) {
+    Path socket,
+    @Nullable Tls tls,
+    @Nullable InetSocketAddress metrics,
+    Path stateDirectory,
+    String version,
+    ApiLimits limits) {
 
   /// A TCP listener: TLS 1.3 only, and only for clients with a certificate signed by the CA.
   ///
@@ -23,14 +29,18 @@ public record ApiConfig(
 
   /// Only the socket, with the default limits.
   public static ApiConfig of(Path socket, Path stateDirectory, String version) {
-    return new ApiConfig(socket, null, stateDirectory, version, ApiLimits.DEFAULT);
+    return new ApiConfig(socket, null, null, stateDirectory, version, ApiLimits.DEFAULT);
   }
 
   public ApiConfig withTls(Tls tls) {
-    return new ApiConfig(socket, tls, stateDirectory, version, limits);
+    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
+  }
+
+  public ApiConfig withMetrics(@Nullable InetSocketAddress metrics) {
+    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
   }
 
   public ApiConfig withLimits(ApiLimits limits) {
-    return new ApiConfig(socket, tls, stateDirectory, version, limits);
+    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
   }
 }

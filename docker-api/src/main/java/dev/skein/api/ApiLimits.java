@@ -36,6 +36,17 @@ public record ApiLimits(
           Duration.ofMinutes(3),
           Duration.ofSeconds(60));
 
+  /// For the listener of metrics, which strangers may reach.
+  static final ApiLimits MONITORING =
+      new ApiLimits(
+          1,
+          1,
+          32,
+          DEFAULT.callTimeout,
+          Duration.ofSeconds(5),
+          Duration.ofSeconds(7),
+          Duration.ofSeconds(10));
+
   public ApiLimits {
     if (maxBodyBytes < 1 || maxBodiesBytes < maxBodyBytes || maxConnections < 1) {
       throw new IllegalArgumentException(

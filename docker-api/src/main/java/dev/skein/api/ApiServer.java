@@ -4,6 +4,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
+import dev.skein.api.route.MonitorRoutes;
 import dev.skein.api.route.RouteTable;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -26,6 +27,11 @@ public final class ApiServer implements AutoCloseable {
 
   private final Path socket;
   private final HttpServer http;
+
+  /// A server of its own: its clients reach no other route and use up none of the API's
+  // connections.
+  private @Nullable HttpServer monitoring;
+
   private final @Nullable InetSocketAddress tlsAddress;
 
   /// Starts to listen.
@@ -39,15 +45,21 @@ public final class ApiServer implements AutoCloseable {
       ApiConfig config,
       Channel control,
       LocalNode node,
+      Monitor monitor,
       InstantSource clock,
       RandomGenerator random)
       throws IOException {
     socket = config.socket();
-    var router = new Router(RouteTable.of(config, control, node, clock, random));
+    var router = new Router(RouteTable.of(config, control, node, monitor, clock, random));
     http = new HttpServer(config.limits(), router, headers(config));
     try {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
+      if (config.metrics() != null) {
+        monitoring =
+            new HttpServer(ApiLimits.MONITORING, new Router(MonitorRoutes.of(monitor)), Map.of());
+        monitoring.listenPlain(config.metrics());
+      }
     } catch (IOException e) {
       close();
       throw e;
@@ -84,6 +96,9 @@ public final class ApiServer implements AutoCloseable {
   /// Closes all connections and removes the socket.
   @Override
   public void close() throws IOException {
+    if (monitoring != null) {
+      monitoring.close();
+    }
     http.close();
   }
 }

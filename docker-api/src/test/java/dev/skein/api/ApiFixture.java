@@ -52,7 +52,9 @@ final class ApiFixture implements AutoCloseable {
     channel = InProcessChannelBuilder.forName(name).build();
     var config = configure.apply(ApiConfig.of(socket, directory, "0.1.0").withLimits(limits));
     try {
-      api = new ApiServer(config, channel, node, InstantSource.system(), new Random(7));
+      api =
+          new ApiServer(
+              config, channel, node, new FakeMonitor(), InstantSource.system(), new Random(7));
     } catch (IOException e) {
       cleanUp();
       throw e;

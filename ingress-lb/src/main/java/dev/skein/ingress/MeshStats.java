@@ -1,5 +1,6 @@
 package dev.skein.ingress;
 
+import dev.skein.model.monitor.Latency;
 import java.util.List;
 
 /// Counters of every published port since this process opened it.
@@ -24,6 +25,9 @@ public record MeshStats(List<Port> ports) {
   /// @param retries failed attempts to reach a replica
   /// @param refused clients turned away: at a limit, or because no replica answered within the hold
   ///     time
+  /// @param latency how long the proxy's clients waited until a replica took their TCP connection
+  ///     or
+  ///     began its HTTP answer; it goes on counting
   public record Port(
       String serviceId,
       PortKey key,
@@ -33,5 +37,6 @@ public record MeshStats(List<Port> ports) {
       long bytesFromClients,
       long bytesToClients,
       long retries,
-      long refused) {}
+      long refused,
+      Latency latency) {}
 }

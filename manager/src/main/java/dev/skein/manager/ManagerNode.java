@@ -4,6 +4,7 @@ import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.autoscale.Autoscaler;
 import dev.skein.manager.ca.CertificateAuthorityService;
 import dev.skein.manager.control.Admission;
+import dev.skein.manager.control.ClusterMetrics;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.EventLog;
 import dev.skein.manager.control.Mutations;
@@ -12,15 +13,18 @@ import dev.skein.manager.dispatch.DispatcherService;
 import dev.skein.manager.dispatch.exec.ExecBroker;
 import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.loop.ControlLoop;
+import dev.skein.manager.loop.LoopMetrics;
 import dev.skein.manager.loop.Planners;
 import dev.skein.manager.member.ManagerRoster;
 import dev.skein.manager.member.MembershipService;
+import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.member.RoleFollower;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderRoute;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.stats.ClusterStats;
+import dev.skein.model.monitor.Metrics;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterStore;
@@ -82,6 +86,8 @@ public final class ManagerNode implements AutoCloseable {
   private final ManagerChannels channels;
   private final LeaderChannel leader;
   private final EventLog events;
+  private final DispatcherService dispatcher;
+  private final LoopMetrics planning;
   private final List<LeaderDuty> duties;
   private final List<BindableService> services;
 
@@ -114,7 +120,8 @@ public final class ManagerNode implements AutoCloseable {
     var mutations =
         new Mutations(
             store, new Admission(SpecLimits.DEFAULT, raft::peers, config.random()), config.clock());
-    var dispatcher =
+    planning = new LoopMetrics(config.nanoTime());
+    dispatcher =
         new DispatcherService(
             config.nodeId(),
             store,
@@ -208,6 +215,17 @@ public final class ManagerNode implements AutoCloseable {
 
   public RaftNode raft() {
     return raft;
+  }
+
+  /// Reports this manager and, if it leads, the cluster. On any thread; needs no quorum.
+  public void report(Metrics metrics) {
+    RaftMetrics.report(metrics, raft, store.state(), config.raft().directory());
+    store.report(metrics);
+    planning.report(metrics);
+    dispatcher.report(metrics);
+    if (raft.isLeader()) {
+      ClusterMetrics.report(metrics, store.state());
+    }
   }
 
   /// A channel to the current leader.
@@ -315,7 +333,9 @@ public final class ManagerNode implements AutoCloseable {
 
     @Override
     public void begin() {
-      loop = new ControlLoop(store, () -> Planners.create(ids), config.clock(), owner::failed);
+      loop =
+          new ControlLoop(
+              store, () -> Planners.create(ids), config.clock(), planning, owner::failed);
       loop.start();
     }
 

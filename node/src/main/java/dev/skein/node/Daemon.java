@@ -37,6 +37,7 @@ public final class Daemon implements AutoCloseable {
       node = new NodeLifecycle(options, files, workers, control, random, die);
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
+              .withMetrics(options.metrics())
               .withLimits(ApiLimits.DEFAULT.withMaxConnections(openFiles.apiConnections()));
       var tls = options.apiTls();
       try {
@@ -46,6 +47,7 @@ public final class Daemon implements AutoCloseable {
                 tls == null ? config : config.withTls(tls),
                 control,
                 node,
+                new NodeMonitor(node, options, version),
                 SystemClock.WALL,
                 random);
         workers.listening();

@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.api.ApiConfig;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.worker.runtime.DockerSocket;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param socket the control socket
 /// @param apiTls serves the API over TLS as well; null for the socket only
+/// @param metrics serves metrics and health checks over TCP as well; null for the socket only
 /// @param dataRoot directory of all state
 /// @param hostname the node's name in the swarm
 /// @param labels engine labels, for placement
@@ -22,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 public record DaemonOptions(
     Path socket,
     ApiConfig.@Nullable Tls apiTls,
+    @Nullable InetSocketAddress metrics,
     Path dataRoot,
     String hostname,
     Map<String, String> labels,

@@ -94,6 +94,15 @@ final class Member implements AutoCloseable {
     return manager;
   }
 
+  /// Null while none runs.
+  @Nullable WorkerNode worker() {
+    return worker;
+  }
+
+  Identity identity() {
+    return tls.identity();
+  }
+
   ManagerGroup group() {
     return group;
   }

@@ -193,6 +193,11 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     return present == null ? null : present.local();
   }
 
+  /// Null outside a swarm, and while locked.
+  @Nullable Member member() {
+    return member;
+  }
+
   // ---- init
 
   @Override

@@ -104,6 +104,7 @@ final class DamagedNodeTest {
         new DaemonOptions(
             root.resolve("s.sock"),
             null,
+            null,
             data,
             "n1",
             Map.of(),

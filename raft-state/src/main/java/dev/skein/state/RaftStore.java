@@ -1,17 +1,22 @@
 package dev.skein.state;
 
 import dev.skein.model.Features;
+import dev.skein.model.monitor.Latency;
+import dev.skein.model.monitor.Metrics;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ratis.RaftException;
 import dev.skein.state.ratis.RaftNode;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.LongAdder;
 
 /// A manager's store: proposals go through Raft, and reads return the state its machine has
 /// applied. Futures complete on Raft's own thread, which must not do long work.
 public final class RaftStore implements ClusterStore {
   private final RaftNode node;
   private final ClusterMachine machine;
+  private final Latency commits = new Latency();
+  private final LongAdder failures = new LongAdder();
 
   /// Wraps a running node, which its owner closes.
   ///
@@ -34,12 +39,15 @@ public final class RaftStore implements ClusterStore {
     } catch (StoreException.TooLargeException tooLarge) {
       return CompletableFuture.failedFuture(tooLarge);
     }
+    var began = node.nanoTime();
     return node.propose(set.toByteArray())
         .handle(
             (applied, failure) -> {
               if (failure != null) {
+                failures.increment();
                 throw storeException(failure);
               }
+              commits.addNanos(node.nanoTime() - began);
               return switch ((Outcome) applied.result()) {
                 case Outcome.Accepted() -> applied.index();
                 case Outcome.Conflict(var message) ->
@@ -64,6 +72,18 @@ public final class RaftStore implements ClusterStore {
   @Override
   public Watch watch(Runnable available) {
     return machine.watch(available);
+  }
+
+  /// Reports this manager's proposals.
+  public void report(Metrics metrics) {
+    metrics.histogram(
+        "skein_raft_commit_duration_seconds",
+        "Time from a proposal until a majority stored it and this manager applied it.",
+        commits);
+    metrics.counter(
+        "skein_raft_proposals_failed_total",
+        "Proposals that Raft refused or did not commit in time.",
+        failures.sum());
   }
 
   private static RuntimeException storeException(Throwable failure) {

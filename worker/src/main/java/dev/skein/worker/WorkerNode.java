@@ -3,6 +3,7 @@ package dev.skein.worker;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
+import dev.skein.model.monitor.Metrics;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
@@ -24,6 +25,7 @@ import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
+import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.BindableService;
 import io.grpc.Channel;
@@ -34,6 +36,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -271,6 +274,30 @@ public final class WorkerNode implements AutoCloseable {
   public Map<String, WorkerTask> tasks() {
     var present = present();
     return present == null ? Map.of() : present.tasks();
+  }
+
+  /// Whether this node has a session with the leader.
+  public boolean isConnected() {
+    var present = present();
+    return present != null && present.isConnected();
+  }
+
+  /// Whether the mesh serves a table, from the leader or from the journal.
+  public boolean servesMesh() {
+    return driver.applied() != null;
+  }
+
+  /// See [Agent#busyFor]; zero until the tasks are taken over.
+  public Duration busyFor() {
+    var present = present();
+    return present == null ? Duration.ZERO : present.busyFor();
+  }
+
+  /// Reports the agent, the tasks and the mesh. Blocks while it reads the kernel's counters.
+  public void report(Metrics metrics) {
+    tell(present -> present.metrics().report(metrics));
+    tasks().values().forEach(task -> UsageMetrics.task(metrics, task, this::usage));
+    UsageMetrics.mesh(metrics, mesh, Objects.requireNonNullElse(driver.applied(), List.of()));
   }
 
   private @Nullable Agent present() {

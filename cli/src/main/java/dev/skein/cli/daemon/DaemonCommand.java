@@ -69,6 +69,11 @@ public final class DaemonCommand implements CommandProvider {
             Flag.string("api-tlscacert", "file", "Authority of the API's clients"),
             Flag.string("api-tlscert", "file", "The API's own certificate"),
             Flag.string("api-tlskey", "file", "Key of the API's own certificate"),
+            Flag.of(
+                "metrics-addr",
+                "host:port",
+                "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
+                DaemonCommand::listenAddress),
             Flag.string("hostname", "name", "Name of this node (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -89,6 +94,7 @@ public final class DaemonCommand implements CommandProvider {
                     + " as the only manager"))
         .examples(
             "skein daemon",
+            "skein daemon --metrics-addr 10.0.0.5:9323",
             "skein daemon --data-root /srv/skein --label disk=ssd",
             "skein daemon --node-generic-resource gpu=uuid-1 --node-generic-resource gpu=uuid-2",
             "skein daemon --api-listen 10.0.0.5:2376 --api-tlscacert ca.pem --api-tlscert cert.pem"
@@ -132,6 +138,7 @@ public final class DaemonCommand implements CommandProvider {
     return new DaemonOptions(
         socket(context, arguments),
         apiTls(arguments),
+        arguments.get("metrics-addr", InetSocketAddress.class),
         dataRoot(context, arguments),
         hostname(arguments),
         labels(arguments),
@@ -208,6 +215,24 @@ public final class DaemonCommand implements CommandProvider {
       throw new UsageException(
           "invalid --api-listen \"" + listen + "\": give HOST:PORT, for example 10.0.0.5:2376");
     }
+  }
+
+  /// Reads `HOST:PORT`; without a host, every address.
+  private static InetSocketAddress listenAddress(String text) {
+    var colon = text.lastIndexOf(':');
+    var digits = text.substring(colon + 1);
+    var port = colon >= 0 && digits.matches("[0-9]{1,5}") ? Integer.parseInt(digits) : 0;
+    if (port < 1 || port > 65_535) {
+      throw new IllegalArgumentException("must be HOST:PORT, for example 10.0.0.5:9323");
+    }
+    var address =
+        colon == 0
+            ? new InetSocketAddress(port)
+            : new InetSocketAddress(text.substring(0, colon), port);
+    if (address.isUnresolved()) {
+      throw new IllegalArgumentException("names the unknown host " + address.getHostString());
+    }
+    return address;
   }
 
   private static Path file(Arguments arguments, String flag) throws IOException {

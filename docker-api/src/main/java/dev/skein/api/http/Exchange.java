@@ -135,7 +135,7 @@ final class Exchange implements Runnable {
             HttpResponseStatus.valueOf(status),
             isHead ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(bytes));
     headers.forEach((name, value) -> response.headers().set(name, value));
-    if (!type.isEmpty()) {
+    if (!type.isEmpty() && !response.headers().contains(CONTENT_TYPE)) {
       response.headers().set(CONTENT_TYPE, type);
     }
     // A 204 has no length.

@@ -117,10 +117,21 @@ public final class HttpServer implements AutoCloseable {
   ///
   /// @throws IOException if the certificates or key are unusable, or the port is taken
   public InetSocketAddress listenTls(ApiConfig.Tls tls) throws IOException {
-    var context = sslContext(tls);
+    return listenTcp(tls.address(), sslContext(tls));
+  }
+
+  /// Listens without encryption or authentication.
+  ///
+  /// @throws IOException if the port is taken
+  public void listenPlain(InetSocketAddress address) throws IOException {
+    listenTcp(address, null);
+  }
+
+  private InetSocketAddress listenTcp(InetSocketAddress address, @Nullable SslContext tls)
+      throws IOException {
     Class<? extends ServerChannel> type =
         epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
-    return (InetSocketAddress) bind(type, tls.address(), context).localAddress();
+    return (InetSocketAddress) bind(type, address, tls).localAddress();
   }
 
   private static SslContext sslContext(ApiConfig.Tls tls) throws IOException {

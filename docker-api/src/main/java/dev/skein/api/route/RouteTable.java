@@ -2,6 +2,7 @@ package dev.skein.api.route;
 
 import dev.skein.api.ApiConfig;
 import dev.skein.api.LocalNode;
+import dev.skein.api.Monitor;
 import dev.skein.api.http.Route;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
@@ -22,6 +23,7 @@ public final class RouteTable {
       ApiConfig config,
       Channel control,
       LocalNode node,
+      Monitor monitor,
       InstantSource clock,
       RandomGenerator random) {
     var client = new ControlClient(control, node, config.limits().callTimeout());
@@ -45,6 +47,7 @@ public final class RouteTable {
             new EventRoutes(client, node, clock).routes(),
             new StatsRoutes(client).routes(),
             new VolumeRoutes(node).routes(),
+            MonitorRoutes.of(monitor),
             new RearrangeRoutes(client).routes(),
             new SkeinRoutes(config, client, node, host, clock).routes())
         .flatMap(List::stream)

@@ -73,7 +73,8 @@ final class Traffic {
         port.bytesFromClients() + sum(port, Counter.FROM_CLIENTS),
         port.bytesToClients() + sum(port, Counter.TO_CLIENTS),
         port.retries(),
-        port.refused());
+        port.refused(),
+        port.latency());
   }
 
   private long sum(MeshStats.Port port, Counter counter) {

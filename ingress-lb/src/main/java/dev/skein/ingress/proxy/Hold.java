@@ -17,6 +17,7 @@ final class Hold {
   private final TcpListener listener;
   private final MeshLoop loop;
   private final Runnable retry;
+  private final long arrivedNanos;
   private boolean held;
   private long sinceNanos;
   private long pauseNanos;
@@ -26,6 +27,7 @@ final class Hold {
     this.listener = listener;
     this.loop = loop;
     this.retry = retry;
+    arrivedNanos = loop.nanoTime.getAsLong();
   }
 
   /// Schedules the next round. Returns false, and counts the client as refused, when it may not
@@ -50,6 +52,11 @@ final class Hold {
   /// Begins the next round at once. Any thread may call this.
   void retryNow() {
     loop.execute(retry);
+  }
+
+  /// Counts the time from the client's arrival to a replica's answer.
+  void answered() {
+    listener.counters.latency.addNanos(loop.nanoTime.getAsLong() - arrivedNanos);
   }
 
   void end() {

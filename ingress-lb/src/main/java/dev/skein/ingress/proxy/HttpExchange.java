@@ -205,6 +205,7 @@ final class HttpExchange implements Session {
       return true;
     }
     state = State.ANSWERING;
+    hold.answered();
     boolean endsByClose =
         !HttpRules.hasNoBody(request, response)
             && !HttpUtil.isContentLengthSet(response)

@@ -2,6 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
+import dev.skein.model.monitor.Latency;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -14,6 +15,7 @@ final class PortCounters {
   final LongAdder bytesToClients = new LongAdder();
   final LongAdder retries = new LongAdder();
   final LongAdder refused = new LongAdder();
+  final Latency latency = new Latency();
 
   MeshStats.Port snapshot(String serviceId, PortKey key) {
     return new MeshStats.Port(
@@ -25,6 +27,7 @@ final class PortCounters {
         bytesFromClients.sum(),
         bytesToClients.sum(),
         retries.sum(),
-        refused.sum());
+        refused.sum(),
+        latency);
   }
 }

@@ -260,6 +260,7 @@ final class TcpRelay implements Session {
     state = State.RELAYING;
     tried = List.of();
     listener.pool.succeeded(target);
+    hold.answered();
     hold.end();
     if (origin != null) {
       try {

@@ -13,11 +13,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -52,7 +52,7 @@ final class DispatchLoop implements AutoCloseable {
   private final DispatcherCore core;
   private final LinkedBlockingQueue<Runnable> queue = new LinkedBlockingQueue<>();
   private final AtomicBoolean commitsNoted = new AtomicBoolean();
-  private final Map<Long, AgentStream> streams = new HashMap<>();
+  private final Map<Long, AgentStream> streams = new ConcurrentHashMap<>();
   private final WarningThrottle throttle = new WarningThrottle();
   private final Thread thread;
   private volatile boolean closing;
@@ -93,6 +93,11 @@ final class DispatchLoop implements AutoCloseable {
     }
     perform(List.of(new DispatchEffect.Send(session, message)));
     return true;
+  }
+
+  /// The number of open sessions; on any thread.
+  int sessions() {
+    return streams.size();
   }
 
   // ---- From the sessions; on any thread

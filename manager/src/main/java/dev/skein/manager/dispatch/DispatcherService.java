@@ -4,6 +4,7 @@ import dev.skein.manager.LeaderDuty;
 import dev.skein.manager.auth.Caller;
 import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.image.ServiceImages;
+import dev.skein.model.monitor.Metrics;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -94,6 +95,15 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     return current == null
         ? CompletableFuture.completedFuture(false)
         : CompletableFuture.supplyAsync(() -> current.send(to, message), current::execute);
+  }
+
+  /// Reports the sessions, if this manager leads.
+  public void report(Metrics metrics) {
+    var current = loop;
+    if (current != null) {
+      metrics.gauge(
+          "skein_dispatcher_sessions", "Sessions of nodes with this leader.", current.sessions());
+    }
   }
 
   private Status notLeading() {

@@ -39,6 +39,7 @@ public final class ControlLoop implements AutoCloseable {
   private final Supplier<List<Planner>> planners;
   private final InstantSource clock;
   private final Consumer<Throwable> onBug;
+  private final LoopMetrics metrics;
   private final Thread thread;
   private volatile boolean closed;
 
@@ -51,7 +52,9 @@ public final class ControlLoop implements AutoCloseable {
       ClusterStore store,
       Supplier<List<Planner>> planners,
       InstantSource clock,
+      LoopMetrics metrics,
       Consumer<Throwable> onBug) {
+    this.metrics = metrics;
     this.store = store;
     this.planners = planners;
     this.clock = clock;
@@ -106,7 +109,7 @@ public final class ControlLoop implements AutoCloseable {
         }
         LockSupport.parkNanos(DEBOUNCE.toNanos());
         observe(watch, core);
-        propose(core.plan(clock.instant()), watch, core);
+        propose(metrics.round(core, clock.instant()), watch, core);
       }
     }
   }
@@ -124,10 +127,11 @@ public final class ControlLoop implements AutoCloseable {
     }
   }
 
-  private static boolean observe(Watch watch, ControlCore core) {
+  private boolean observe(Watch watch, ControlCore core) {
     var observed = false;
     for (var event = watch.poll(); event != null; event = watch.poll()) {
       core.observe(event);
+      metrics.observe(event);
       observed = true;
     }
     return observed;

@@ -75,7 +75,12 @@ class ControlLoopTest {
 
   private ControlLoop loop() {
     var ids = new IdSource(new Random(1));
-    return new ControlLoop(store, () -> Planners.create(ids), InstantSource.system(), bugs::add);
+    return new ControlLoop(
+        store,
+        () -> Planners.create(ids),
+        InstantSource.system(),
+        new LoopMetrics(() -> 0),
+        bugs::add);
   }
 
   private void create(long replicas) {
@@ -184,7 +189,12 @@ class ControlLoopTest {
         };
     create(1);
     try (var loop =
-        new ControlLoop(store, () -> List.of(broken), InstantSource.system(), bugs::add)) {
+        new ControlLoop(
+            store,
+            () -> List.of(broken),
+            InstantSource.system(),
+            new LoopMetrics(() -> 0),
+            bugs::add)) {
       loop.start();
       assertThat(bugs.poll(60, TimeUnit.SECONDS)).hasMessage("a bug");
     }

@@ -415,6 +415,11 @@ public final class RaftNode implements AutoCloseable {
     completions.shutdown();
   }
 
+  /// The monotonic clock of this member, in nanoseconds.
+  public long nanoTime() {
+    return nanoTime.getAsLong();
+  }
+
   private long deadline() {
     return nanoTime.getAsLong() + config.timing().proposal().toNanos();
   }

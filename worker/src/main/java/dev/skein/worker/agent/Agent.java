@@ -62,6 +62,7 @@ public final class Agent implements AutoCloseable {
   private final List<AgentEvent> events = new ArrayList<>();
   // The core's tasks, for other threads.
   private final Map<String, WorkerTask> tasks = new ConcurrentHashMap<>();
+  private final AgentMetrics metrics = new AgentMetrics();
   private final TaskRunner runner;
   private final TaskFiles files;
   private final LogPublisher logs;
@@ -79,6 +80,7 @@ public final class Agent implements AutoCloseable {
   private volatile @Nullable ManagerSession session;
   private volatile @Nullable Duration period;
   private volatile boolean closed;
+  private volatile long turnedAtNanos;
 
   /// Reads the journal and takes over running tasks; sends nothing yet.
   ///
@@ -124,6 +126,7 @@ public final class Agent implements AutoCloseable {
     core = new AgentCore(memory.mesh());
     connectAt = config.clock().instant();
     recover(memory);
+    turnedAtNanos = config.nanoTime().getAsLong();
     loop = config.threads().newThread(this::run);
     heart = config.threads().newThread(this::beat);
   }
@@ -225,6 +228,15 @@ public final class Agent implements AutoCloseable {
     return period != null;
   }
 
+  /// The time since the agent's thread last looked for work, which it does every second.
+  public Duration busyFor() {
+    return Duration.ofNanos(config.nanoTime().getAsLong() - turnedAtNanos);
+  }
+
+  public AgentMetrics metrics() {
+    return metrics;
+  }
+
   /// The node's current tasks by id, for display and tests.
   public Map<String, WorkerTask> tasks() {
     return Map.copyOf(tasks);
@@ -248,6 +260,7 @@ public final class Agent implements AutoCloseable {
     var batch = new ArrayList<Runnable>(BATCH);
     try {
       while (!closed) {
+        turnedAtNanos = config.nanoTime().getAsLong();
         var job = queue.poll(idleNanos(), TimeUnit.NANOSECONDS);
         if (job != null) {
           batch.add(job);
@@ -305,6 +318,9 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.SessionReady(var id, var told) -> {
           LOG.debug("session {} with {}", id, finder.next());
           finder.accepted();
+          if (period == null) {
+            metrics.sessionBegan();
+          }
           period = told;
           LockSupport.unpark(heart);
         }
@@ -323,12 +339,15 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.ForgetTask(var id) -> journal.forgetTask(id);
         case AgentEffect.TaskMoved(var id, var task) -> {
           if (task == null) {
+            metrics.forgotten(id);
             var last = tasks.remove(id);
             if (last != null) {
               files.release(last.assignment());
             }
           } else {
-            tellHealth(tasks.put(id, task), task);
+            var before = tasks.put(id, task);
+            metrics.moved(before, task, config.nanoTime().getAsLong());
+            tellHealth(before, task);
             runner.stopUnwantedFetch(id);
             if (TaskStates.isTerminal(task.state())) {
               // Also frees the ports of a task that was prepared but never started.

@@ -29,6 +29,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   private final AtomicReference<@Nullable List<MeshService>> latest = new AtomicReference<>();
   private final AtomicBoolean applying = new AtomicBoolean();
   private volatile Set<Integer> published = Set.of();
+  private volatile @Nullable List<MeshService> applied;
   private Map<?, String> failed = Map.of();
   private Map<MeshService, EndpointTables> converted = Map.of();
 
@@ -44,6 +45,11 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   /// Whether the mesh listens on this port or is about to; tasks must not get it.
   public boolean isPublished(int port) {
     return published.contains(port);
+  }
+
+  /// The table that the mesh serves; null before the first.
+  public @Nullable List<MeshService> applied() {
+    return applied;
   }
 
   @Override
@@ -67,6 +73,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
     for (var next = latest.getAndSet(null); next != null; next = latest.getAndSet(null)) {
       var tables = convert(next);
       warn(apply.apply(tables.table()));
+      applied = next;
       tables.unreachable().forEach(letGo);
     }
     applying.set(false);

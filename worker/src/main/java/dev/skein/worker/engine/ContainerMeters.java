@@ -16,9 +16,6 @@ import java.util.concurrent.TimeUnit;
 
 /// Reads what `docker top` and `docker stats` show from `/proc`.
 final class ContainerMeters {
-  /// The column of `/proc/net/dev` with the bytes sent; the link's name is column 0.
-  private static final int SENT_COLUMN = 9;
-
   private ContainerMeters() {}
 
   static ContainerProcesses processes(List<Long> pids) {
@@ -58,16 +55,13 @@ final class ContainerMeters {
             .setReadBytes(usage.readBytes())
             .setWrittenBytes(usage.writtenBytes());
     if (!container.getNetworkSettings().containsNetworks(Networks.HOST)) {
-      for (var line : ProcFs.table(container.getState().getPid() + "/net/dev")) {
-        var columns = line.strip().split("[:\\s]+", -1);
-        if (columns[0].startsWith("eth")) {
-          stats.putLinks(
-              columns[0],
-              ContainerStats.Link.newBuilder()
-                  .setReceivedBytes(Long.parseLong(columns[1]))
-                  .setSentBytes(Long.parseLong(columns[SENT_COLUMN]))
-                  .build());
-        }
+      for (var link : ProcFs.linkTraffic(container.getState().getPid())) {
+        stats.putLinks(
+            link.name(),
+            ContainerStats.Link.newBuilder()
+                .setReceivedBytes(link.receivedBytes())
+                .setSentBytes(link.sentBytes())
+                .build());
       }
     }
     return stats.build();

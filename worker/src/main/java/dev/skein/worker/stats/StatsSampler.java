@@ -98,7 +98,8 @@ public final class StatsSampler {
         .build();
   }
 
-  private static @Nullable TaskUsage usage(WorkerTask task, Meter meter) {
+  /// Null unless the task has processes.
+  static @Nullable TaskUsage usage(WorkerTask task, Meter meter) {
     if (task.state() != TaskState.TASK_STATE_RUNNING
         && task.state() != TaskState.TASK_STATE_STARTING) {
       return null;

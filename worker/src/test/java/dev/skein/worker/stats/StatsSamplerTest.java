@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
+import dev.skein.model.monitor.Latency;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
@@ -79,7 +80,8 @@ final class StatsSamplerTest {
 
   private static MeshStats.Port port(String service, int number, int open, int held, long total) {
     var key = new PortKey(number, Protocol.PROTOCOL_TCP);
-    return new MeshStats.Port(service, key, open, held, total, total * 100, total * 1000, 0, 0);
+    return new MeshStats.Port(
+        service, key, open, held, total, total * 100, total * 1000, 0, 0, new Latency());
   }
 
   @Test

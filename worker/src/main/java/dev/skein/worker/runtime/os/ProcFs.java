@@ -125,4 +125,28 @@ public final class ProcFs {
       return List.of();
     }
   }
+
+  /// The bytes that one network link has carried.
+  public record LinkTraffic(String name, long receivedBytes, long sentBytes) {}
+
+  /// The traffic of the `eth` links in a process's network namespace; empty if it has ended.
+  public static List<LinkTraffic> linkTraffic(long pid) {
+    // The columns: the link's name, eight for receiving, eight for sending. Bytes come first.
+    return table(pid + "/net/dev").stream()
+        .map(line -> line.strip().split("[:\\s]+", -1))
+        .filter(columns -> columns[0].startsWith("eth"))
+        .map(
+            columns ->
+                new LinkTraffic(columns[0], Long.parseLong(columns[1]), Long.parseLong(columns[9])))
+        .toList();
+  }
+
+  /// Whether a process lives in another network namespace than this one; false if that is unknown.
+  public static boolean hasOwnNetwork(long pid) {
+    try {
+      return !Files.isSameFile(Path.of("/proc/" + pid + "/ns/net"), Path.of("/proc/self/ns/net"));
+    } catch (IOException ended) {
+      return false;
+    }
+  }
 }

@@ -1,0 +1,22 @@
+package dev.skein.api;
+
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// What a daemon tells monitoring about itself. Thread-safe; asks no other node.
+public interface Monitor {
+  /// The result of one health check.
+  ///
+  /// @param problem what is wrong; null if nothing is
+  record Check(String name, @Nullable String problem) {}
+
+  /// All metrics, in version 0.0.4 of Prometheus' text format. May block.
+  String metrics() throws IOException;
+
+  /// The checks whose failure a restart of the daemon may mend.
+  List<Check> liveness();
+
+  /// The checks that pass while the node does its part in a swarm.
+  List<Check> readiness();
+}

@@ -1,0 +1,148 @@
+package dev.skein.node;
+
+import dev.skein.api.Monitor;
+import dev.skein.manager.ManagerNode;
+import dev.skein.manager.member.RaftMetrics;
+import dev.skein.node.monitor.ProcessMetrics;
+import dev.skein.node.monitor.Scrape;
+import dev.skein.proto.v1.LocalNodeState;
+import java.io.IOException;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// This daemon's metrics and health checks, in or out of a swarm. Thread-safe.
+final class NodeMonitor implements Monitor {
+  /// An agent that takes longer for one turn counts as stuck.
+  private static final Duration TURN_MAX = Duration.ofMinutes(1);
+
+  private final NodeLifecycle node;
+  private final DaemonOptions options;
+  private final String version;
+
+  NodeMonitor(NodeLifecycle node, DaemonOptions options, String version) {
+    this.node = node;
+    this.options = options;
+    this.version = version;
+  }
+
+  /// One scrape at a time, so that many clients can't take all processors.
+  @Override
+  public synchronized String metrics() throws IOException {
+    var metrics = new Scrape();
+    var info = node.info();
+    metrics.gauge(
+        "skein_node_info",
+        "Names this daemon; always 1.",
+        1,
+        "version",
+        version,
+        "node",
+        options.hostname(),
+        "node_id",
+        info.getNodeId(),
+        "swarm_id",
+        info.getClusterId());
+    for (var check : readiness()) {
+      metrics.flag(
+          "skein_node_check_ok",
+          "Whether a check of /readyz passes.",
+          check.problem() == null,
+          "check",
+          check.name());
+    }
+    var disk = options.dataRoot().toFile();
+    metrics.gauge("skein_disk_free_bytes", "Free space for the data root.", disk.getUsableSpace());
+    metrics.gauge("skein_disk_size_bytes", "Size of the data root's disk.", disk.getTotalSpace());
+    ProcessMetrics.report(metrics, OpenFiles.here().limit());
+    var member = node.member();
+    if (member != null) {
+      report(metrics, member);
+    }
+    return metrics.text();
+  }
+
+  private static void report(Scrape metrics, Member member) {
+    var identity = member.identity();
+    certificate(metrics, "node", identity.certificate());
+    certificate(metrics, "root", identity.root());
+    var worker = member.worker();
+    if (worker != null) {
+      worker.report(metrics);
+    }
+    var manager = member.manager().running();
+    if (manager != null) {
+      manager.report(metrics);
+    }
+  }
+
+  private static void certificate(Scrape metrics, String name, X509Certificate certificate) {
+    String[] labels = {"certificate", name};
+    metrics.gauge(
+        "skein_certificate_start_timestamp_seconds",
+        "When the certificate became valid.",
+        certificate.getNotBefore().toInstant().getEpochSecond(),
+        labels);
+    metrics.gauge(
+        "skein_certificate_expiry_timestamp_seconds",
+        "When the certificate expires.",
+        certificate.getNotAfter().toInstant().getEpochSecond(),
+        labels);
+  }
+
+  @Override
+  public List<Monitor.Check> liveness() {
+    var member = node.member();
+    var worker = member == null ? null : member.worker();
+    return List.of(
+        check(
+            "agent",
+            worker == null || worker.busyFor().compareTo(TURN_MAX) < 0,
+            "the agent has been stuck for more than a minute: restart the daemon"));
+  }
+
+  @Override
+  public List<Monitor.Check> readiness() {
+    var member = node.member();
+    var worker = member == null ? null : member.worker();
+    var manager = member == null ? null : member.manager().running();
+    var locked = node.info().getLocalNodeState() == LocalNodeState.LOCAL_NODE_STATE_LOCKED;
+    var checks = new ArrayList<>(liveness());
+    checks.add(
+        check(
+            "swarm",
+            member != null,
+            locked
+                ? "this manager is locked: run \"skein swarm unlock\""
+                : "this node is not part of a swarm"));
+    checks.add(
+        new Monitor.Check(
+            "certificate",
+            member == null ? "this node has no certificate in use" : member.certificateTrouble()));
+    checks.add(
+        check(
+            "mesh",
+            worker != null && worker.servesMesh(),
+            "this node does not know the published ports"));
+    checks.add(
+        check(
+            "session",
+            worker != null && worker.isConnected(),
+            "this node has no session with a leader"));
+    checks.add(new Monitor.Check("raft", manager == null ? null : raftProblem(manager)));
+    return checks;
+  }
+
+  private static @Nullable String raftProblem(ManagerNode manager) {
+    if (!RaftMetrics.hasLeader(manager.raft())) {
+      return "this manager hears no leader: more than half of the managers must reach each other";
+    }
+    return manager.isAdmitted() ? null : "this manager is still loading the swarm's state";
+  }
+
+  private static Monitor.Check check(String name, boolean passes, String otherwise) {
+    return new Monitor.Check(name, passes ? null : otherwise);
+  }
+}

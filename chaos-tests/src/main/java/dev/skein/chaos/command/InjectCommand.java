@@ -14,7 +14,7 @@ import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.Flag;
 import dev.skein.cli.command.UsageException;
-import dev.skein.cli.value.GoDuration;
+import dev.skein.model.GoDuration;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.cli.value.GoDuration;
+import dev.skein.model.GoDuration;
 import java.time.Duration;
 
 /// Formats values for people.

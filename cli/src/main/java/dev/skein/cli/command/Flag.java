@@ -1,6 +1,6 @@
 package dev.skein.cli.command;
 
-import dev.skein.cli.value.GoDuration;
+import dev.skein.model.GoDuration;
 import java.util.List;
 import java.util.function.Function;
 

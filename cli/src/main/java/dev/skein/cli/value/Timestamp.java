@@ -1,6 +1,7 @@
 package dev.skein.cli.value;
 
 import dev.skein.cli.format.Human;
+import dev.skein.model.GoDuration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;

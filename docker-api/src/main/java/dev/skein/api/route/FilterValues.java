@@ -2,9 +2,8 @@ package dev.skein.api.route;
 
 import static dev.skein.api.ApiException.badRequest;
 
+import dev.skein.model.UntilFilter;
 import dev.skein.proto.v1.Filter;
-import java.time.DateTimeException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -40,12 +39,9 @@ final class FilterValues {
   /// The value of `until`: a time, or an age before now.
   static Instant moment(String text, Instant now) {
     try {
-      if (text.matches("[0-9]{1,12}")) {
-        return Instant.ofEpochSecond(Long.parseLong(text));
-      }
-      return text.contains("T") ? Instant.parse(text) : now.minus(Duration.parse("PT" + text));
-    } catch (DateTimeException | ArithmeticException e) {
-      throw badRequest("invalid filter 'until=" + text + "', expected 24h or 2006-01-02T15:04:05Z");
+      return UntilFilter.parse(text, now);
+    } catch (IllegalArgumentException e) {
+      throw badRequest(String.valueOf(e.getMessage()));
     }
   }
 }

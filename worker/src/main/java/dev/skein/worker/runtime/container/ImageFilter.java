@@ -1,11 +1,10 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.model.UntilFilter;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
-import java.time.DateTimeException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Predicate;
@@ -45,7 +44,7 @@ final class ImageFilter {
       case "reference" -> named(value);
       case "before" -> before(created(value, all));
       case "since" -> before(created(value, all) + 1).negate();
-      case "until" -> before(seconds(value, now));
+      case "until" -> before(UntilFilter.parse(value, now).getEpochSecond());
       default ->
           throw new IllegalArgumentException(
               "invalid filter '%s': use dangling, label, label!, reference, before, since or until"
@@ -90,22 +89,5 @@ final class ImageFilter {
         .findFirst()
         .orElseThrow(() -> new IllegalArgumentException("No such image: " + ref))
         .getCreated();
-  }
-
-  private static long seconds(String time, Instant now) {
-    if (time.matches("[0-9]{1,12}")) {
-      return Long.parseLong(time);
-    }
-    try {
-      return (time.contains("-")
-              ? Instant.parse(time.contains("T") ? time : time + "T00:00:00Z")
-              : now.minus(Duration.parse("PT" + time)))
-          .getEpochSecond();
-    } catch (DateTimeException e) {
-      throw new IllegalArgumentException(
-          "invalid filter 'until=%s': give an age such as 24h or a time such as 2026-01-31T12:00:00Z"
-              .formatted(time),
-          e);
-    }
   }
 }

@@ -1,4 +1,4 @@
-package dev.skein.cli.value;
+package dev.skein.model;
 
 import java.math.BigDecimal;
 import java.util.regex.Pattern;

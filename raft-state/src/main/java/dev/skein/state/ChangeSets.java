@@ -126,6 +126,12 @@ public final class ChangeSets {
         .build();
   }
 
+  /// The largest serialized size, in bytes, at which the log takes this change.
+  public static int bytesMax(Change change) {
+    var kind = Kinds.of(change.hasCreate() ? change.getCreate() : change.getUpdate());
+    return kind == null ? Limits.BYTES_PER_OBJECT : kind.bytes();
+  }
+
   /// @throws StoreException.TooLargeException when the set exceeds a limit
   static void requireWithinLimits(ChangeSet set) {
     if (set.getChangesCount() > Limits.CHANGES_PER_SET) {
@@ -139,8 +145,7 @@ public final class ChangeSets {
               .formatted(set.getSerializedSize(), Limits.BYTES_PER_SET));
     }
     for (var change : set.getChangesList()) {
-      var kind = Kinds.of(change.hasCreate() ? change.getCreate() : change.getUpdate());
-      var limit = kind == null ? Limits.BYTES_PER_OBJECT : kind.bytes();
+      var limit = bytesMax(change);
       if (change.getSerializedSize() > limit) {
         throw new StoreException.TooLargeException(
             "an object of %d bytes exceeds the limit of %d"

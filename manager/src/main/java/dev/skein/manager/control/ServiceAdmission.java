@@ -116,8 +116,8 @@ final class ServiceAdmission {
     var changed =
         request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
     changed = withAuth(changed, request.getRegistryAuth());
-    if (!request.getRollback() && changed.getRevisionsCount() > service.getRevisionsCount()) {
-      checkRoom(changed);
+    if (!request.getRollback()) {
+      checkRoom(service, changed);
     }
     return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings(spec));
   }
@@ -131,8 +131,18 @@ final class ServiceAdmission {
 
   /// Leaves room in the object for the planners, which add ports and update messages: the log must
   /// never refuse their changes.
-  private static void checkRoom(Service service) throws Rejection {
-    if (service.getSerializedSize() > Limits.BYTES_PER_OBJECT - 2 * SpecLimits.SPEC_BYTES) {
+  private static void checkRoom(Service before, Service service) throws Rejection {
+    // The endpoint will hold the ports twice, as asked and as allocated; after a rollback, the
+    // previous ones.
+    var ports =
+        Math.max(
+            service.getSpec().getEndpointSpec().getSerializedSize(),
+            service.getPreviousSpec().getEndpointSpec().getSerializedSize());
+    var growth = 2 * Math.max(0, ports - service.getEndpoint().getSpec().getSerializedSize());
+    // A new revision leaves more, so that a full service can still be scaled.
+    var spare =
+        (service.getRevisionsCount() > before.getRevisionsCount() ? 2 : 1) * SpecLimits.SPEC_BYTES;
+    if (service.getSerializedSize() + growth + spare > Limits.BYTES_PER_OBJECT) {
       throw exhausted(
           "service %s has tasks of %d earlier specifications, which take up all its room: wait"
               + " until its update is over, or roll it back",
@@ -306,7 +316,7 @@ final class ServiceAdmission {
       return service.toBuilder().setSpec(spec).build();
     }
     var rotated = updated(state, service, spec, now);
-    checkRoom(rotated);
+    checkRoom(service, rotated);
     return rotated;
   }
 

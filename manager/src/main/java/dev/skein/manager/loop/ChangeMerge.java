@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Merges the changes of a round's planners into one per object, and these into change sets.
@@ -43,8 +44,8 @@ final class ChangeMerge {
     var sets = new ArrayList<ChangeSet>();
     var changes = new ArrayList<Change>();
     var bytes = 0;
-    for (var group : groups.values()) {
-      var groupBytes = group.stream().mapToInt(Change::getSerializedSize).sum();
+    for (var group : groups.values().stream().flatMap(ChangeMerge::parts).toList()) {
+      var groupBytes = bytes(group);
       if (!changes.isEmpty()
           && (changes.size() + group.size() > CHANGES_PER_SET_MAX
               || bytes + groupBytes > BYTES_PER_SET_MAX)) {
@@ -59,6 +60,20 @@ final class ChangeMerge {
       sets.add(ChangeSets.of(now, changes));
     }
     return sets;
+  }
+
+  /// Splits only a group that no set could hold, as when a slot loses a very long history.
+  private static Stream<List<Change>> parts(List<Change> group) {
+    if (group.size() == 1
+        || (group.size() <= CHANGES_PER_SET_MAX && bytes(group) <= BYTES_PER_SET_MAX)) {
+      return Stream.of(group);
+    }
+    var half = group.size() / 2;
+    return Stream.concat(parts(group.subList(0, half)), parts(group.subList(half, group.size())));
+  }
+
+  private static int bytes(List<Change> changes) {
+    return changes.stream().mapToInt(Change::getSerializedSize).sum();
   }
 
   private static Object groupOf(ObjectChange<?> change) {

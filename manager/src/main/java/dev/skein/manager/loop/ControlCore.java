@@ -47,6 +47,7 @@ public final class ControlCore {
   private ClusterState state;
   private Dirty dirty;
   private final SlotBacklog backlog = new SlotBacklog();
+  private final SizeGuard sizes = new SizeGuard();
   // The latest time written by an earlier leader; null once [#time] has used it.
   private @Nullable Instant newest;
   private Duration ahead = Duration.ZERO;
@@ -128,7 +129,7 @@ public final class ControlCore {
     var merge = new ChangeMerge();
     var working = state;
     for (var planner : planners) {
-      var plan = planner.plan(working, changed, now);
+      var plan = sizes.fitting(planner.plan(working, changed, now), working);
       plan.wakes().forEach(this::setAlarm);
       if (!plan.changes().isEmpty()) {
         var applied =

@@ -166,6 +166,10 @@ public final class ControlLoop implements AutoCloseable {
       } catch (StoreException.ConflictException conflict) {
         // The affected objects are examined again on the newer state.
         LOG.debug("Planning again: {}", conflict.getMessage());
+      } catch (StoreException.TooLargeException refused) {
+        // The core keeps to the limits. If it errs, every other leader would err too.
+        LOG.error("The log refused a part of a plan: {}", refused.getMessage());
+        pause();
       } catch (StoreException.UnavailableException unavailable) {
         LOG.warn("A plan's outcome is unknown: {}", unavailable.getMessage());
         inDoubt = true;

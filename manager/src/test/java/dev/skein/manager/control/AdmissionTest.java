@@ -123,6 +123,30 @@ class AdmissionTest {
   }
 
   @Test
+  void aFullServiceTakesNoPortsThatWouldNotFitButIsScaledAndRolledBack() {
+    admit(create(Specs.web()));
+    admit(update(changed("web", command("true"))));
+    var full = service("web").toBuilder();
+    full.addRevisionsBuilder().setTask(Specs.process("x".repeat(320 << 10)));
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(full.build())));
+    var wide = command("true").toBuilder();
+    wide.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(81).setName("p".repeat(60 << 10));
+    assertThat(refusal(update(changed("web", wide.build())))).contains("all its room");
+
+    full = service("web").toBuilder();
+    full.addRevisionsBuilder().setTask(Specs.process("x".repeat(120 << 10)));
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(full.build())));
+    var labelled = command("true").toBuilder();
+    for (var i = 0; i < 20; i++) {
+      labelled.putLabels("note" + i, "x".repeat(1 << 10));
+    }
+    assertThat(refusal(update(changed("web", labelled.build())))).contains("all its room");
+    admit(
+        update(changed("web", command("true").toBuilder().setMode(replicas(0).getMode()).build())));
+    admit(update(UpdateServiceRequest.newBuilder().setRef("web").setRollback(true)));
+  }
+
+  @Test
   void scalingKeepsTheRevision() {
     admit(create(Specs.web()));
     admit(update(changed("web", replicas(10))));

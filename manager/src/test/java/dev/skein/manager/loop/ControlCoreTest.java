@@ -23,6 +23,9 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
+import dev.skein.state.Limits;
+import dev.skein.state.ObjectChange;
 import dev.skein.state.Watch;
 import java.time.Duration;
 import java.time.Instant;
@@ -30,6 +33,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ControlCoreTest {
   private static final Instant NOW = Instant.parse("2026-01-01T00:00:00Z");
@@ -61,6 +65,44 @@ class ControlCoreTest {
         .hasSizeGreaterThan(1)
         .allMatch(set -> set.getChangesCount() <= ChangeMerge.CHANGES_PER_SET_MAX)
         .allMatch(set -> set.getSerializedSize() <= ChangeMerge.BYTES_PER_SET_MAX + 1_000);
+  }
+
+  @Test
+  @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void aServiceThatWouldOutgrowTheLogWaitsAloneUntilItIsSmaller() {
+    var spec = replicated("huge", 1).putLabels("filler", "x".repeat(400 << 10));
+    spec.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80).setName("p".repeat(60 << 10));
+    var store = new InMemoryStore();
+    store.commit(
+        ChangeSets.of(
+            NOW,
+            ChangeSets.create(aNode("a")),
+            ChangeSets.create(aService(spec)),
+            ChangeSets.create(aService(replicated("web", 1)))));
+    try (var watch = store.watch()) {
+      var core = new ControlCore(Planners.create(new IdSource(new Random(1))), watch.initial());
+      settle(core, store, watch);
+      assertThat(store.state().tasksOfNode("a")).map(Task::getServiceId).containsExactly("web");
+
+      var smaller = requireNonNull(store.state().service("huge")).toBuilder();
+      smaller.getSpecBuilder().clearLabels();
+      store.commit(ChangeSets.of(NOW, ChangeSets.update(smaller.build())));
+      settle(core, store, watch);
+      assertThat(store.state().tasksOfNode("a")).hasSize(2);
+    }
+  }
+
+  @Test
+  void theChangesOfOneSlotAreSplitWhenTheLogWouldRefuseThem() {
+    var merge = new ChangeMerge();
+    for (var i = 0; i <= Limits.CHANGES_PER_SET; i++) {
+      var task = Task.newBuilder().setId("t" + i).setServiceId("web").setSlot(1).build();
+      merge.add(new ObjectChange<>(Kinds.TASK, task, null));
+    }
+    assertThat(merge.toSets(NOW))
+        .allSatisfy(new InMemoryStore()::commit)
+        .flatMap(ChangeSet::getChangesList)
+        .hasSize(Limits.CHANGES_PER_SET + 1);
   }
 
   /// The most that one round may change, whatever there is to do.

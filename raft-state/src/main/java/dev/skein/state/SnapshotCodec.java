@@ -5,6 +5,7 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.ExtensionRegistryLite;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Features;
+import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.SnapshotHeader;
 import dev.skein.state.ratis.NewerStateException;
@@ -13,8 +14,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.security.DigestOutputStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
@@ -93,13 +92,11 @@ public final class SnapshotCodec {
   /// same. Walks the whole state.
   public static String digest(ClusterState state) {
     try {
-      var sha256 = MessageDigest.getInstance("SHA-256");
+      var sha256 = Sha256.create();
       var coded = coded(new DigestOutputStream(OutputStream.nullOutputStream(), sha256));
       writeObjects(state, coded);
       coded.flush();
       return HexFormat.of().formatHex(sha256.digest());
-    } catch (NoSuchAlgorithmException missing) {
-      throw new IllegalStateException(missing);
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }

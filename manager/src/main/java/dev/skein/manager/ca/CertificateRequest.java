@@ -1,5 +1,6 @@
 package dev.skein.manager.ca;
 
+import dev.skein.model.Sha256;
 import dev.skein.state.IdSource;
 import dev.skein.state.seal.BoringSsl;
 import java.io.IOException;
@@ -7,7 +8,6 @@ import java.security.GeneralSecurityException;
 import java.security.InvalidAlgorithmParameterException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
-import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.security.Provider;
 import java.security.PublicKey;
@@ -66,12 +66,8 @@ public final class CertificateRequest {
   ///
   /// @throws IllegalArgumentException as [#verify] does
   static String nodeId(String pem) {
-    try {
-      var digest = MessageDigest.getInstance("SHA-256").digest(verify(pem).getEncoded());
-      return Base36.encode(Arrays.copyOf(digest, NODE_ID_BYTES), IdSource.LENGTH);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    var digest = Sha256.of(verify(pem).getEncoded());
+    return Base36.encode(Arrays.copyOf(digest, NODE_ID_BYTES), IdSource.LENGTH);
   }
 
   /// Verifies that a request is signed with its own private key, and returns the public key.

@@ -1,10 +1,10 @@
 package dev.skein.manager.ca;
 
+import dev.skein.model.Sha256;
 import dev.skein.proto.v1.JoinTokens;
 import dev.skein.proto.v1.RootCa;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 
 /// A join token, `SWMTKN-1-<digest>-<secret>`. The secret lets a node join; the digest of the root
@@ -53,13 +53,7 @@ public record JoinToken(String digest, String secret) {
 
   /// The digest of a root certificate (PEM), as in join tokens.
   public static String digestOf(String rootCertificate) {
-    try {
-      var sha256 = MessageDigest.getInstance("SHA-256");
-      return Base36.encode(
-          sha256.digest(rootCertificate.getBytes(StandardCharsets.UTF_8)), DIGEST_WIDTH);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    return Base36.encode(Sha256.of(rootCertificate.getBytes(StandardCharsets.UTF_8)), DIGEST_WIDTH);
   }
 
   /// Whether this token's digest is that of the root `certificate` (PEM).

@@ -1,10 +1,8 @@
 package dev.skein.state.seal;
 
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import dev.skein.model.Sha256;
 import java.security.SecureRandom;
 import java.util.Base64;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -38,13 +36,7 @@ public record UnlockKey(String text) {
 
   /// Identifies a key without revealing it; empty for none.
   public static String digest(@Nullable UnlockKey key) {
-    try {
-      return key == null
-          ? ""
-          : HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(key.bytes()));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    return key == null ? "" : Sha256.hex(key.bytes());
   }
 
   /// Seals and opens records under this key.

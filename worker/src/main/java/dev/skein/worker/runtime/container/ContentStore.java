@@ -13,6 +13,7 @@ import dev.skein.containerd.ReadContentResponse;
 import dev.skein.containerd.WriteAction;
 import dev.skein.containerd.WriteContentRequest;
 import dev.skein.containerd.WriteContentResponse;
+import dev.skein.model.Sha256;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
@@ -23,9 +24,6 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.function.LongConsumer;
 
@@ -51,12 +49,7 @@ record ContentStore(Containerd containerd) {
 
   /// What a digest of the store looks like.
   static String digest(byte[] bytes) {
-    try {
-      var hash = MessageDigest.getInstance("SHA-256").digest(bytes);
-      return "sha256:" + HexFormat.of().formatHex(hash);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JVM has SHA-256", e);
-    }
+    return "sha256:" + Sha256.hex(bytes);
   }
 
   /// Reads a small document. Throws [ContainerdException] when it is not there.

@@ -401,7 +401,9 @@ public final class DispatcherCore {
     if (isWithinReport(
         from, stats.getTasksCount() + stats.getServicesCount(), "measurements", now)) {
       var intake = new Intake();
-      var taken = intake.stats(stats, id -> isOf(id, from.nodeId), id -> state.service(id) != null);
+      var taken =
+          new UsageIntake(intake)
+              .stats(stats, id -> isOf(id, from.nodeId), id -> state.service(id) != null);
       remark(from.nodeId, intake);
       effects.add(new DispatchEffect.Measured(from.nodeId, taken));
     }

@@ -15,16 +15,12 @@ import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NamedGenericResource;
 import dev.skein.proto.v1.NodeDescription;
-import dev.skein.proto.v1.NodeStats;
-import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Resources;
-import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStats;
 import dev.skein.proto.v1.TaskStatus;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -32,7 +28,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -91,7 +86,7 @@ public final class Intake {
   }
 
   @FormatMethod
-  private void remark(String format, Object... values) {
+  void remark(String format, Object... values) {
     if (remarks.size() < REMARKS) {
       remarks.add(format.formatted(values));
     }
@@ -326,72 +321,9 @@ public final class Intake {
     return Timestamp.newBuilder().setSeconds(told.getSeconds()).setNanos(told.getNanos()).build();
   }
 
-  // ---- Resource usage
-
-  /// @param isTask whether a task belongs to the node
-  /// @param isService whether a service exists
-  NodeStats stats(NodeStats told, Predicate<String> isTask, Predicate<String> isService) {
-    var taken = NodeStats.newBuilder();
-    if (told.hasNode()) {
-      taken.setNode(usage(told.getNode()));
-    }
-    var tasks = new HashSet<String>();
-    for (var task : told.getTasksList()) {
-      // A task may just have been removed; that is not worth a remark.
-      if (isTask.test(task.getTaskId()) && tasks.add(task.getTaskId())) {
-        taken.addTasks(usage(task));
-      }
-    }
-    var services = new HashSet<String>();
-    for (var service : told.getServicesList()) {
-      if (isService.test(service.getServiceId()) && services.add(service.getServiceId())) {
-        taken.addServices(traffic(service));
-      }
-    }
-    return taken.build();
-  }
-
-  private NodeUsage usage(NodeUsage told) {
-    return NodeUsage.newBuilder()
-        .setNanoCpus(amount("CPU time", told.getNanoCpus()))
-        .setMemoryBytes(amount("memory", told.getMemoryBytes()))
-        .setReadBytesPerSecond(amount("bytes read", told.getReadBytesPerSecond()))
-        .setWrittenBytesPerSecond(amount("bytes written", told.getWrittenBytesPerSecond()))
-        .setReceivedBytesPerSecond(amount("bytes received", told.getReceivedBytesPerSecond()))
-        .setSentBytesPerSecond(amount("bytes sent", told.getSentBytesPerSecond()))
-        .build();
-  }
-
-  private TaskStats usage(TaskStats told) {
-    return TaskStats.newBuilder()
-        .setTaskId(told.getTaskId())
-        .setNanoCpus(amount("CPU time", told.getNanoCpus()))
-        .setMemoryBytes(amount("memory", told.getMemoryBytes()))
-        .setReadBytesPerSecond(amount("bytes read", told.getReadBytesPerSecond()))
-        .setWrittenBytesPerSecond(amount("bytes written", told.getWrittenBytesPerSecond()))
-        .setProcesses(told.getProcesses())
-        .build();
-  }
-
-  private ServiceTraffic traffic(ServiceTraffic told) {
-    var rate = told.getConnectionsPerSecond();
-    if (!(rate >= 0 && rate <= AMOUNT)) {
-      remark("%s connections per second", rate);
-      rate = 0;
-    }
-    return ServiceTraffic.newBuilder()
-        .setServiceId(told.getServiceId())
-        .setOpen(amount("connections", told.getOpen()))
-        .setWaiting(amount("waiting connections", told.getWaiting()))
-        .setConnectionsPerSecond(rate)
-        .setReceivedBytesPerSecond(amount("bytes received", told.getReceivedBytesPerSecond()))
-        .setSentBytesPerSecond(amount("bytes sent", told.getSentBytesPerSecond()))
-        .build();
-  }
-
   // ---- Values
 
-  private long amount(String what, long told) {
+  long amount(String what, long told) {
     if (told >= 0 && told <= AMOUNT) {
       return told;
     }

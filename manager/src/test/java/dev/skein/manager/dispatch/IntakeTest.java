@@ -200,7 +200,7 @@ final class IntakeTest {
             .addServices(ServiceTraffic.newBuilder().setServiceId("none").setOpen(9))
             .build();
 
-    var taken = intake.stats(told, "own"::equals, "web"::equals);
+    var taken = new UsageIntake(intake).stats(told, "own"::equals, "web"::equals);
 
     assertThat(taken.getNode().getNanoCpus()).isZero();
     assertThat(taken.getNode().getMemoryBytes()).isEqualTo(Intake.AMOUNT);

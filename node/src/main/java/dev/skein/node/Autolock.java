@@ -32,13 +32,21 @@ final class Autolock {
   static void await(IdentityStore store, String key) {
     var giveUpAt = SystemClock.NANOS.getAsLong() + SEAL_NANOS;
     while (!Objects.equals(store.unlockKey(), UnlockKey.of(key))) {
+      if (Thread.currentThread().isInterrupted()) {
+        throw notFollowed("the wait for this manager was interrupted");
+      }
       if (SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
-        throw new ApiException(
-            504,
-            "the swarm was updated, but this manager has not followed yet: keep the former"
-                + " unlock key, and get the new one by \"skein swarm unlock-key\"");
+        throw notFollowed("this manager has not followed yet");
       }
       LockSupport.parkNanos(LOOK_AGAIN_NANOS);
     }
+  }
+
+  private static ApiException notFollowed(String reason) {
+    return new ApiException(
+        504,
+        "the swarm was updated, but "
+            + reason
+            + ": keep the former unlock key, and get the new one by \"skein swarm unlock-key\"");
   }
 }

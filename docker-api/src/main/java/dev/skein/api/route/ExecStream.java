@@ -87,11 +87,15 @@ final class ExecStream {
     if (begun.getAndSet(true)) {
       throw new ApiException(409, "exec " + run.getId() + " was started already");
     }
+    // The command may outlive the request.
+    var call = Context.ROOT.call(() -> stub.run(run));
     try {
-      // The command may outlive the request.
-      var call = Context.ROOT.call(() -> stub.run(run));
       call.read();
       return call;
+    } catch (InterruptedException e) {
+      call.cancel("the client has gone", null);
+      exitCode = UNKNOWN;
+      throw e;
     } catch (StatusException e) {
       exitCode = e.getStatus().getCode() == Status.Code.UNKNOWN ? UNKNOWN : NOT_STARTED;
       throw e;

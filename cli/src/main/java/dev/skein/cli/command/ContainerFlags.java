@@ -228,11 +228,11 @@ final class ContainerFlags {
     JsonArray array = Json.array(spec, CONTAINER + option.path);
     List<JsonElement> entries = array.asList();
     for (String gone : arguments.texts(option.name + "-rm")) {
-      entries.removeIf(
-          entry ->
-              option.name.equals("host")
-                  ? isHost(entry.getAsString(), gone)
-                  : option.identity(entry).equals(gone));
+      if (option.name.equals("host")) {
+        removeHost(entries, gone);
+      } else {
+        entries.removeIf(entry -> option.identity(entry).equals(gone));
+      }
     }
     entries.addAll(arguments.all(option.name, JsonElement.class));
     for (JsonElement added : arguments.all(option.name + "-add", JsonElement.class)) {
@@ -248,9 +248,21 @@ final class ContainerFlags {
     }
   }
 
-  /// Whether a line of `/etc/hosts` is the one that `NAME[:ADDRESS]` means.
-  private static boolean isHost(String line, String meant) {
-    return List.of(line.split("\\s+", -1)).containsAll(List.of(meant.split("[=:]", 2)));
+  /// Removes `NAME[:ADDRESS]` from lines of `/etc/hosts`. A line goes with its last name.
+  private static void removeHost(List<JsonElement> lines, String gone) {
+    String[] host = gone.replace("[", "").replace("]", "").split("[=:]", 2);
+    for (var each = lines.listIterator(); each.hasNext(); ) {
+      List<String> names =
+          new ArrayList<>(List.of(each.next().getAsString().strip().split("\\s+", -1)));
+      String address = names.removeFirst();
+      if ((host.length == 1 || host[1].equals(address)) && names.removeIf(host[0]::equals)) {
+        if (names.isEmpty()) {
+          each.remove();
+        } else {
+          each.set(new JsonPrimitive(address + " " + String.join(" ", names)));
+        }
+      }
+    }
   }
 
   /// As in Docker, adding a dropped capability only undoes the drop, and the reverse. `RESET`

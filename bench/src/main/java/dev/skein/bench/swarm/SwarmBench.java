@@ -44,7 +44,7 @@ public final class SwarmBench {
     List<Double> measure(Contender swarm) throws IOException;
   }
 
-  /// Runs all rows on both, and prints them side by side.
+  /// Runs all rows on both, and prints them side by side. Then throws if a row of Skein failed.
   public static void main(String[] args) throws IOException {
     var sizes = new Sizes(number(args, 0, 2), number(args, 1, 10), number(args, 2, 200));
     var launcher =
@@ -60,6 +60,14 @@ public final class SwarmBench {
       skein.forEach((row, own) -> print(row, own, Objects.requireNonNull(docker.get(row))));
     } finally {
       SystemCommand.run(dockerd.toString(), "tidy");
+    }
+    var failed =
+        skein.entrySet().stream()
+            .filter(row -> row.getValue().isEmpty())
+            .map(Map.Entry::getKey)
+            .toList();
+    if (!failed.isEmpty()) {
+      throw new IOException("Skein failed at: " + String.join("; ", failed));
     }
   }
 

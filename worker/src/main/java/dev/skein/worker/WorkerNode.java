@@ -56,6 +56,8 @@ public final class WorkerNode implements AutoCloseable {
   /// How often the node's description is updated: processors and memory can change at run time.
   static final Duration DESCRIBE_PERIOD = Duration.ofSeconds(30);
 
+  private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
+
   private final Runtimes runtimes;
   private final IngressMesh mesh;
   private final MeshDriver driver;
@@ -69,6 +71,7 @@ public final class WorkerNode implements AutoCloseable {
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
   private final Thread watcher;
   private final Thread meter;
+  private final Thread imageCollector;
   private volatile boolean closed;
   private volatile boolean leaving;
 
@@ -115,12 +118,19 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofVirtual()
             .name("node-stats")
             .unstarted(() -> measure(new StatsSampler(config.nanoTime())));
-    watcher = Thread.ofVirtual().name("node-description").unstarted(this::watchDescription);
+    watcher =
+        Thread.ofVirtual()
+            .name("node-description")
+            .unstarted(() -> repeat(DESCRIBE_PERIOD, this::describeAnew));
     images =
         new ImageService(
             runtimes.containers(),
             new ImageQuestions(() -> Optional.ofNullable(present()).flatMap(Agent::leader)),
             config.clock());
+    imageCollector =
+        Thread.ofVirtual()
+            .name("image-collector")
+            .unstarted(() -> repeat(DISK_CHECK_PERIOD, images::relieveDisk));
     local = new LocalServer(localServices());
   }
 
@@ -212,6 +222,7 @@ public final class WorkerNode implements AutoCloseable {
     takeover.start();
     watcher.start();
     meter.start();
+    imageCollector.start();
   }
 
   private void measure(StatsSampler sampler) {
@@ -235,12 +246,11 @@ public final class WorkerNode implements AutoCloseable {
     throw new NoSuchFileException("task " + taskId + " is not on this node");
   }
 
-  private void watchDescription() {
+  private void repeat(Duration pause, Runnable work) {
     while (!closed) {
-      LockSupport.parkNanos(DESCRIBE_PERIOD.toNanos());
+      LockSupport.parkNanos(pause.toNanos());
       if (!closed) {
-        describeAnew();
-        images.relieveDisk();
+        work.run();
       }
     }
   }
@@ -318,6 +328,7 @@ public final class WorkerNode implements AutoCloseable {
     local.close();
     LockSupport.unpark(watcher);
     LockSupport.unpark(meter);
+    LockSupport.unpark(imageCollector);
     try {
       takeover.join();
     } catch (InterruptedException e) {

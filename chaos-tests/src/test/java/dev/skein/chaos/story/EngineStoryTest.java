@@ -9,6 +9,7 @@ import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.cluster.Shell;
 import dev.skein.chaos.lab.Lab;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -188,6 +189,33 @@ final class EngineStoryTest {
       Await.until("it runs", PATIENCE, () -> skein.ok(find));
     }
     Await.until("it is killed", PATIENCE, () -> skein.fails(find));
+  }
+
+  @Test
+  void fiftyCommandsStartAtOnceInOneContainer() throws Exception {
+    assertThat(sh("seq 50 | xargs -n 1 -P 50 docker exec " + WEB + " echo | sort -u | wc -l"))
+        .isEqualTo("50");
+  }
+
+  @Test
+  void aOneOffContainerFindsItsHostnameInItsEnvironment() throws Exception {
+    var names = " $IMAGE sh -c 'echo $(hostname) $HOSTNAME'";
+    assertThat(sh("docker run --rm" + names)).matches("([0-9a-f]{12}) \\1");
+    assertThat(sh("docker run --rm --network host" + names))
+        .isEqualTo(sh("echo $(uname -n) $(uname -n)"));
+  }
+
+  @Test
+  void inspectingAContainerReportsItsDamagedVolume() throws Exception {
+    sh("docker create --name keeper -v frail:/data $IMAGE true && docker inspect keeper");
+    sh("docker volume create frail");
+    var file = lab.node("w1").data().resolve("volumes/frail/volume");
+    var intact = Files.readAllBytes(file);
+    Files.writeString(file, "damaged");
+    sh("docker inspect keeper");
+    assertThat(lab.node("w1").logFrom(0)).contains("volume frail is damaged");
+    Files.write(file, intact);
+    sh("docker rm keeper && docker volume rm frail");
   }
 
   @Test

@@ -1,6 +1,7 @@
 package dev.skein.worker.disk;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -22,7 +23,10 @@ public final class FileTree {
 
   /// Deletes the file or directory without following links. Does nothing when there is none. Tries
   /// again when somebody wrote a last file into it meanwhile.
+  ///
+  /// @throws IOException before it deletes anything, if something is mounted at or below the path
   public static void delete(Path path) throws IOException {
+    requireNoMount(path);
     for (var left = DELETE_ATTEMPTS; ; left--) {
       try {
         deleteOnce(path);
@@ -31,6 +35,25 @@ public final class FileTree {
         if (left == 1) {
           throw e;
         }
+      }
+    }
+  }
+
+  /// Throws if something is mounted at or below a directory. Passes files, links and missing paths.
+  public static void requireNoMount(Path path) throws IOException {
+    if (!Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    // Unlike toRealPath, this works when another thread has just deleted the directory.
+    var inside = path.toFile().getCanonicalPath() + "/";
+    // Device numbers would not show a bind mount of the same file system.
+    var mounts =
+        new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8);
+    for (var mount : mounts.strip().split("\n", -1)) {
+      // The kernel writes spaces and backslashes as octal escapes.
+      var point = mount.split(" ", -1)[1].translateEscapes();
+      if ((point + "/").startsWith(inside)) {
+        throw new IOException("cannot remove %s: unmount %s first".formatted(path, point));
       }
     }
   }

@@ -93,6 +93,10 @@ final class ContainerInfos {
     return completed(info, container.spec()).setState(state(container));
   }
 
+  static String shortId(String id) {
+    return id.substring(0, Math.min(id.length(), SHORT_ID_CHARS));
+  }
+
   /// Adds what follows from the image.
   ///
   /// @param whole with the image's defaults
@@ -104,11 +108,10 @@ final class ContainerInfos {
         .setPlatform("linux")
         .setPath(command.isEmpty() ? "" : command.getFirst())
         .addAllArgs(command.stream().skip(1).toList());
-    var shortId = whole.id().substring(0, Math.min(whole.id().length(), SHORT_ID_CHARS));
     var config =
         info.getConfigBuilder()
             .clearEnv()
-            .setHostname(spec.getHostname().isEmpty() ? shortId : spec.getHostname())
+            .setHostname(spec.getHostname().isEmpty() ? shortId(whole.id()) : spec.getHostname())
             .setUser(requireNonNullElse(whole.user(), ""))
             .setWorkingDir(requireNonNullElse(whole.workdir(), ""));
     whole.env().forEach((name, value) -> config.addEnv(name + "=" + value));

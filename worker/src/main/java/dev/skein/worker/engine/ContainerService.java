@@ -31,18 +31,21 @@ import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogStream;
-import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The node's containers, for its own API.
 final class ContainerService extends ContainersGrpc.ContainersImplBase {
+  private static final Logger LOG = LoggerFactory.getLogger(ContainerService.class);
   private final NodeContainers containers;
   private final ContainerRuntime runtime;
   private final InstantSource clock;
@@ -103,8 +106,12 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
         if (!mount.getName().isEmpty()) {
           mount.setSource(runtime.volumes().get(mount.getName()).getMountpoint());
         }
-      } catch (IOException | StatusRuntimeException e) {
+      } catch (NoSuchFileException e) {
         // The volume is made when the container starts.
+      } catch (IOException e) {
+        // Clients inspect a container before they read its log or enter it, so the call must
+        // succeed.
+        LOG.warn("container {} is shown without a volume's path: {}", info.getId(), e.getMessage());
       }
     }
     return info.build();

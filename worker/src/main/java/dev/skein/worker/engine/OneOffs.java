@@ -4,6 +4,7 @@ import static dev.skein.worker.engine.RunOptions.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Empty;
+import dev.skein.model.Networks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
@@ -14,6 +15,7 @@ import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.os.ProcFs;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -118,6 +120,14 @@ final class OneOffs {
             .setHostConfig(config.getHostConfig())
             .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
             .setNetworkSettings(ContainerNetworks.wanted(config));
+    if (config.getHostname().isEmpty()) {
+      // The environment takes it from here.
+      info.getConfigBuilder()
+          .setHostname(
+              info.getNetworkSettings().containsNetworks(Networks.HOST)
+                  ? String.join("", ProcFs.table("sys/kernel/hostname"))
+                  : ContainerInfos.shortId(info.getId()));
+    }
     var task = RunOptions.task(info.build());
     var access = runtime.access();
     info.setImage(access.imageId(config.getImage()));

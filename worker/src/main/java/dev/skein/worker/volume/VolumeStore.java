@@ -1,11 +1,13 @@
 package dev.skein.worker.volume;
 
 import dev.skein.model.Mounts;
+import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.runtime.os.KeyedLock;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -13,15 +15,11 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.time.InstantSource;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -46,13 +44,8 @@ public final class VolumeStore {
   private final Path root;
   private final InstantSource clock;
   private final SecureRandom random = new SecureRandom();
-  private final Map<String, CompletableFuture<String>> busy = new ConcurrentHashMap<>();
+  private final KeyedLock busy = new KeyedLock();
   private @Nullable Map<String, Set<String>> held;
-
-  /// Work on one volume.
-  interface Work<T> {
-    T run() throws IOException;
-  }
 
   /// @param root absolute; made with the first volume
   public VolumeStore(Path root, InstantSource clock) {
@@ -61,18 +54,8 @@ public final class VolumeStore {
   }
 
   /// Runs `work` while nobody else changes the volume. Not reentrant.
-  <T> T exclusively(String name, Work<T> work) throws IOException {
-    var turn = new CompletableFuture<String>();
-    var before = busy.put(name, turn);
-    try {
-      if (before != null) {
-        before.join();
-      }
-      return work.run();
-    } finally {
-      busy.remove(name, turn);
-      turn.complete(name);
-    }
+  <T> T exclusively(String name, KeyedLock.Work<T> work) throws IOException {
+    return busy.exclusively(name, work);
   }
 
   /// The volume of that name, made now if there is none.
@@ -144,20 +127,10 @@ public final class VolumeStore {
             .putAllLabels(request.getLabelsMap())
             .putAllOptions(request.getDriverOptsMap());
     if (request.getName().isEmpty()) {
-      volume.setName(sha256(seed)).putLabels(ANONYMOUS, "");
+      volume.setName(Sha256.hex(seed.getBytes(StandardCharsets.UTF_8))).putLabels(ANONYMOUS, "");
     }
     Mounts.checkName(volume.getName());
     return volume.build();
-  }
-
-  private static String sha256(String text) {
-    try {
-      return HexFormat.of()
-          .formatHex(
-              MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every JDK has SHA-256", e);
-    }
   }
 
   private static void makeDirectory(Path path, String permissions) throws IOException {
@@ -233,27 +206,13 @@ public final class VolumeStore {
   }
 
   private static void delete(Path directory) throws IOException {
-    requireNoMount(directory);
+    // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
+    FileTree.requireNoMount(directory);
     // Unlike the JDK, rm copes with any depth.
     Tools.run(
         "cannot remove volume " + directory.getFileName(),
         List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
     FileTree.delete(directory);
-  }
-
-  /// rm would empty a mount at `_data` itself, and a bind mount of the same file system below it.
-  private static void requireNoMount(Path directory) throws IOException {
-    var inside = directory.toRealPath() + "/";
-    var mounts =
-        new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8);
-    for (var mount : mounts.strip().split("\n", -1)) {
-      // The kernel writes spaces and backslashes as octal escapes.
-      var point = mount.split(" ", -1)[1].translateEscapes();
-      if ((point + "/").startsWith(inside)) {
-        throw new IOException(
-            "cannot remove volume %s: unmount %s first".formatted(directory.getFileName(), point));
-      }
-    }
   }
 
   /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.

@@ -30,6 +30,7 @@ import dev.skein.containerd.StartResponse;
 import dev.skein.containerd.VersionResponse;
 import dev.skein.containerd.WaitResponse;
 import dev.skein.worker.runtime.Signal;
+import dev.skein.worker.runtime.os.KeyedLock;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -55,6 +56,7 @@ final class Engine implements AutoCloseable {
 
   private final List<Path> sockets;
   private final String namespace;
+  private final KeyedLock starts = new KeyedLock();
   private @Nullable Containerd containerd;
 
   Engine(List<Path> sockets, String namespace) {
@@ -163,9 +165,16 @@ final class Engine implements AutoCloseable {
 
   /// Lets a container's first process execute its command, or one of [#join].
   void start(ProcessRequest process) throws IOException {
-    containerd()
-        .call(
-            "tasks.v1.Tasks/Start", process, StartResponse.getDefaultInstance(), Containerd.LATER);
+    // The shim of containerd 1.6 hangs for good when many processes start and end at once.
+    starts.exclusively(
+        process.getContainerId(),
+        () ->
+            containerd()
+                .call(
+                    "tasks.v1.Tasks/Start",
+                    process,
+                    StartResponse.getDefaultInstance(),
+                    Containerd.LATER));
   }
 
   /// Whether a process was created and never started.

@@ -115,7 +115,9 @@ public final class Lab implements Cluster, AutoCloseable {
     sweep(launcher);
     var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
     var self = ProcessHandle.current();
-    Files.writeString(root.resolve(OWNER), ProcessStamp.of(self));
+    // Another process would sweep a lab whose owner's file is still empty.
+    Files.move(
+        Files.writeString(root.resolve(OWNER + ".new"), ProcessStamp.of(self)), ownerFile(root));
     var lab = new Lab(clusterIn(root, launcher), launcher.toString(), true);
     try {
       if (plan.containers()) {
@@ -173,11 +175,16 @@ public final class Lab implements Cluster, AutoCloseable {
     }
   }
 
+  /// Each PID namespace has its own name for the file: owners in other namespaces would seem dead.
+  private static Path ownerFile(Path root) throws IOException {
+    return root.resolve(OWNER + "-" + Files.getAttribute(Path.of("/proc/self/ns/pid"), "unix:ino"));
+  }
+
   /// Removes the labs of dead processes.
   private static void sweep(Path launcher) throws IOException {
     try (var roots = Files.newDirectoryStream(ROOTS, ROOT_PREFIX + "*")) {
       for (var root : roots) {
-        var owner = root.resolve(OWNER);
+        var owner = ownerFile(root);
         if (Files.exists(owner) && ProcessStamp.read(owner).isEmpty()) {
           try {
             remove(clusterIn(root, launcher));

@@ -1,10 +1,14 @@
 package dev.skein.api;
 
+import dev.skein.model.monitor.AuditLog;
+import dev.skein.proto.v1.AuditQuery;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.AuditRecords;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a daemon tells monitoring about itself. Thread-safe; asks no other node.
+/// What a daemon tells monitoring about itself. Thread-safe; only [#audit] asks other nodes.
 public interface Monitor {
   /// The result of one health check.
   ///
@@ -19,4 +23,10 @@ public interface Monitor {
 
   /// The checks that pass while the node does its part in a swarm.
   List<Check> readiness();
+
+  /// Appends to this node's audit log; see [AuditLog#record].
+  void record(AuditRecord.Builder record);
+
+  /// Reads this node's audit log and, on a manager, those of the other managers. Blocks.
+  AuditRecords audit(AuditQuery query) throws InterruptedException;
 }

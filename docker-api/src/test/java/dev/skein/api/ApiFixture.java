@@ -38,6 +38,7 @@ final class ApiFixture implements AutoCloseable {
   /// Only where the fixture was made without another.
   final FakeControl control;
   final FakeNode node = new FakeNode();
+  final FakeMonitor monitor = new FakeMonitor();
   final ApiServer api;
   private final Server controlServer;
   private final ManagedChannel channel;
@@ -52,9 +53,7 @@ final class ApiFixture implements AutoCloseable {
     channel = InProcessChannelBuilder.forName(name).build();
     var config = configure.apply(ApiConfig.of(socket, directory, "0.1.0").withLimits(limits));
     try {
-      api =
-          new ApiServer(
-              config, channel, node, new FakeMonitor(), InstantSource.system(), new Random(7));
+      api = new ApiServer(config, channel, node, monitor, InstantSource.system(), new Random(7));
     } catch (IOException e) {
       cleanUp();
       throw e;

@@ -1,9 +1,25 @@
 package dev.skein.api;
 
+import dev.skein.proto.v1.AuditQuery;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.AuditRecords;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
-/// A daemon that measures nothing.
+/// A daemon that measures nothing, and keeps its audit log in memory.
 final class FakeMonitor implements Monitor {
+  final List<AuditRecord> records = new CopyOnWriteArrayList<>();
+
+  @Override
+  public void record(AuditRecord.Builder record) {
+    records.add(record.build());
+  }
+
+  @Override
+  public AuditRecords audit(AuditQuery query) {
+    return AuditRecords.newBuilder().addAllRecords(records).build();
+  }
+
   @Override
   public String metrics() {
     return "";

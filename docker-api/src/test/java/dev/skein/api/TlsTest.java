@@ -102,6 +102,26 @@ class TlsTest {
   }
 
   @Test
+  void theAuditLogNamesAClientByItsCertificateWhateverItClaims() throws Exception {
+    try (var client = connect(ours.issue("alice"), "TLSv1.3")) {
+      client.send(
+          "DELETE /services/web HTTP/1.1\r\nX-Forwarded-For: 10.1.1.1\r\nFrom: bob\r\n\r\n");
+      assertThat(client.read().status()).isEqualTo(404);
+    }
+    assertThat(api.monitor.records)
+        .map(
+            each ->
+                String.join(
+                    " ",
+                    each.getUser(),
+                    each.getFrom(),
+                    each.getAction(),
+                    each.getTarget(),
+                    each.getReason()))
+        .containsExactly("tls=CN=alice 127.0.0.1 service.remove web not found");
+  }
+
+  @Test
   void aClientWithoutACertificateIsRefused() {
     // In TLS 1.3 the client learns it with its first read.
     assertThatThrownBy(() -> nodes(null)).isInstanceOf(IOException.class);

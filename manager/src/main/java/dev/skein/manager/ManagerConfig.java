@@ -1,5 +1,6 @@
 package dev.skein.manager;
 
+import dev.skein.model.monitor.AuditLog;
 import dev.skein.state.ratis.RaftConfig;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
@@ -28,6 +29,7 @@ public record ManagerConfig(
     ServerCredentials server,
     ServerInterceptor rootCheck,
     ChannelCredentials client,
+    AuditLog audit,
     InstantSource clock,
     InstantSource steadyClock,
     LongSupplier nanoTime,

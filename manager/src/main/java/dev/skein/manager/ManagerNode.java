@@ -1,5 +1,6 @@
 package dev.skein.manager;
 
+import dev.skein.manager.auth.CallAudit;
 import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.autoscale.Autoscaler;
 import dev.skein.manager.ca.CertificateAuthorityService;
@@ -15,6 +16,7 @@ import dev.skein.manager.dispatch.log.LogBroker;
 import dev.skein.manager.loop.ControlLoop;
 import dev.skein.manager.loop.LoopMetrics;
 import dev.skein.manager.loop.Planners;
+import dev.skein.manager.member.AuditTrailService;
 import dev.skein.manager.member.ManagerRoster;
 import dev.skein.manager.member.MembershipService;
 import dev.skein.manager.member.RaftMetrics;
@@ -88,6 +90,8 @@ public final class ManagerNode implements AutoCloseable {
   private final EventLog events;
   private final DispatcherService dispatcher;
   private final LoopMetrics planning;
+  private final CallAudit callAudit;
+  private final AuditTrailService auditTrail;
   private final List<LeaderDuty> duties;
   private final List<BindableService> services;
 
@@ -120,6 +124,8 @@ public final class ManagerNode implements AutoCloseable {
     var mutations =
         new Mutations(
             store, new Admission(SpecLimits.DEFAULT, raft::peers, config.random()), config.clock());
+    callAudit = new CallAudit(config.audit());
+    auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels);
     planning = new LoopMetrics(config.nanoTime());
     dispatcher =
         new DispatcherService(
@@ -148,6 +154,7 @@ public final class ManagerNode implements AutoCloseable {
             dispatcher,
             execs,
             execs.relay(),
+            auditTrail,
             new ControlService(
                 store,
                 mutations,
@@ -190,7 +197,7 @@ public final class ManagerNode implements AutoCloseable {
               .permitKeepAliveTime(5, TimeUnit.SECONDS)
               .permitKeepAliveWithoutCalls(true)
               .intercept(config.rootCheck()),
-          CallerInterceptor.forRemoteCalls(this::roleOf, config.clock()));
+          CallerInterceptor.forRemoteCalls(this::roleOf, config.clock()).recording(callAudit));
     } catch (IOException e) {
       var reason = e.getCause() == null ? e : e.getCause();
       var taken =
@@ -213,6 +220,10 @@ public final class ManagerNode implements AutoCloseable {
     return store;
   }
 
+  public AuditTrailService auditTrail() {
+    return auditTrail;
+  }
+
   public RaftNode raft() {
     return raft;
   }
@@ -222,6 +233,7 @@ public final class ManagerNode implements AutoCloseable {
     RaftMetrics.report(metrics, raft, store.state(), config.raft().directory());
     store.report(metrics);
     planning.report(metrics);
+    callAudit.report(metrics);
     dispatcher.report(metrics);
     if (raft.isLeader()) {
       ClusterMetrics.report(metrics, store.state());

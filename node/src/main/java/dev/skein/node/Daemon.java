@@ -4,6 +4,7 @@ import dev.skein.api.ApiConfig;
 import dev.skein.api.ApiLimits;
 import dev.skein.api.ApiServer;
 import dev.skein.api.LocalNode;
+import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.state.seal.DurableFile;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -16,6 +17,7 @@ public final class Daemon implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Daemon.class);
 
   private final DaemonLock lock;
+  private final FileAuditLog audit;
   private final NodeLifecycle node;
   private final ApiServer api;
 
@@ -30,11 +32,12 @@ public final class Daemon implements AutoCloseable {
     var files = new DaemonFiles(options.dataRoot());
     var random = new SecureRandom();
     DurableFile.createDirectories(files.root());
+    audit = new FileAuditLog(files.audit(), options.hostname(), SystemClock.WALL);
     lock = DaemonLock.take(files.lock());
     try {
       var workers = new LocalWorkers(options, files, openFiles, version);
       var control = new SwitchedChannel();
-      node = new NodeLifecycle(options, files, workers, control, random, die);
+      node = new NodeLifecycle(options, files, workers, control, audit, random, die);
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
               .withMetrics(options.metrics())
@@ -47,7 +50,7 @@ public final class Daemon implements AutoCloseable {
                 tls == null ? config : config.withTls(tls),
                 control,
                 node,
-                new NodeMonitor(node, options, version),
+                new NodeMonitor(node, audit, options, version),
                 SystemClock.WALL,
                 random);
         workers.listening();
@@ -73,6 +76,7 @@ public final class Daemon implements AutoCloseable {
   public void close() throws IOException {
     api.close();
     node.close();
+    audit.close();
     lock.close();
   }
 }

@@ -63,6 +63,11 @@ final class DaemonFiles {
     return root.resolve(IdentityStore.WRAPPING_KEY);
   }
 
+  /// The audit log; it stays when the node leaves.
+  Path audit() {
+    return root.resolve("audit");
+  }
+
   Path worker() {
     return root.resolve("worker");
   }

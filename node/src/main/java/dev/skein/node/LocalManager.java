@@ -193,6 +193,7 @@ final class LocalManager {
                 tls.serverCredentials(),
                 new RootCheck(tls),
                 tls.channelCredentials(),
+                owner.audit(),
                 SystemClock.WALL,
                 SystemClock.STEADY,
                 SystemClock.NANOS,

@@ -2,6 +2,7 @@ package dev.skein.node;
 
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
@@ -45,6 +46,9 @@ final class Member implements AutoCloseable {
 
     /// The manager on this node can't go on: end the process.
     void failed(Throwable cause);
+
+    /// The daemon's audit log, which outlives the membership.
+    AuditLog audit();
   }
 
   private final CurrentRecord record;

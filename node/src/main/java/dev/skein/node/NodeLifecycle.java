@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.api.ApiException;
 import dev.skein.api.LocalNode;
 import dev.skein.manager.ca.CertificateRequest;
+import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
@@ -53,6 +54,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private final DaemonFiles files;
   private final LocalWorkers workers;
   private final SwitchedChannel control;
+  private final AuditLog audit;
   private final SecureRandom random;
   private final Runnable die;
   private final ExecutorService thread =
@@ -71,12 +73,14 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       DaemonFiles files,
       LocalWorkers workers,
       SwitchedChannel control,
+      AuditLog audit,
       SecureRandom random,
       Runnable die) {
     this.options = options;
     this.files = files;
     this.workers = workers;
     this.control = control;
+    this.audit = audit;
     this.random = random;
     this.die = die;
   }
@@ -347,6 +351,10 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   }
 
   private final class Events implements Member.Owner {
+    @Override
+    public AuditLog audit() {
+      return audit;
+    }
 
     @Override
     public void roleMayHaveChanged() {

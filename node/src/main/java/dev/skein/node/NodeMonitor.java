@@ -3,8 +3,12 @@ package dev.skein.node;
 import dev.skein.api.Monitor;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.member.RaftMetrics;
+import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.monitor.ProcessMetrics;
 import dev.skein.node.monitor.Scrape;
+import dev.skein.proto.v1.AuditQuery;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.LocalNodeState;
 import java.io.IOException;
 import java.security.cert.X509Certificate;
@@ -13,19 +17,33 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// This daemon's metrics and health checks, in or out of a swarm. Thread-safe.
+/// This daemon's metrics, health checks and audit log, in or out of a swarm. Thread-safe.
 final class NodeMonitor implements Monitor {
   /// An agent that takes longer for one turn counts as stuck.
   private static final Duration TURN_MAX = Duration.ofMinutes(1);
 
   private final NodeLifecycle node;
+  private final FileAuditLog audit;
   private final DaemonOptions options;
   private final String version;
 
-  NodeMonitor(NodeLifecycle node, DaemonOptions options, String version) {
+  NodeMonitor(NodeLifecycle node, FileAuditLog audit, DaemonOptions options, String version) {
     this.node = node;
+    this.audit = audit;
     this.options = options;
     this.version = version;
+  }
+
+  @Override
+  public void record(AuditRecord.Builder record) {
+    audit.record(record);
+  }
+
+  @Override
+  public AuditRecords audit(AuditQuery query) throws InterruptedException {
+    var member = node.member();
+    var manager = member == null ? null : member.manager().running();
+    return manager == null ? audit.read(query) : manager.auditTrail().gather(query);
   }
 
   /// One scrape at a time, so that many clients can't take all processors.
@@ -56,6 +74,7 @@ final class NodeMonitor implements Monitor {
     var disk = options.dataRoot().toFile();
     metrics.gauge("skein_disk_free_bytes", "Free space for the data root.", disk.getUsableSpace());
     metrics.gauge("skein_disk_size_bytes", "Size of the data root's disk.", disk.getTotalSpace());
+    audit.report(metrics);
     ProcessMetrics.report(metrics, OpenFiles.here().limit());
     var member = node.member();
     if (member != null) {

@@ -84,6 +84,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Dispatcher/FindNamedImages", MEMBERS),
           Map.entry("skein.v1.Membership/JoinRaft", MANAGERS),
           Map.entry("skein.v1.Membership/LeaveRaft", MANAGERS),
+          Map.entry("skein.v1.AuditTrail/Read", MANAGERS),
           Map.entry("skein.v1.Exec/Run", MANAGERS),
           Map.entry("skein.v1.Exec/Send", MANAGERS),
           Map.entry("skein.v1.ExecRelay/Serve", MEMBERS),

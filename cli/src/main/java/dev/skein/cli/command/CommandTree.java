@@ -36,6 +36,7 @@ final class CommandTree {
             new Entry("stats", "Show what tasks use", Stats::everyTask),
             new Entry("top", "Show what nodes and services use", Stats::cluster),
             new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
+            new Entry("audit", "Show who changed what", AuditCommand::leaf),
             new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
             new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
             new Entry(

@@ -50,7 +50,7 @@ final class Exchange implements Runnable {
   private final ByteString body;
   private final boolean keepAlive;
   private final boolean asksUpgrade;
-  private final Context.CancellableContext context = Context.ROOT.withCancellation();
+  private final Context.CancellableContext context;
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
@@ -59,6 +59,7 @@ final class Exchange implements Runnable {
   Exchange(Channel channel, HttpServer server, HttpRequest head, ByteString body) {
     this.channel = channel;
     this.server = server;
+    this.context = Client.context(channel).withCancellation();
     this.uri = head.uri();
     this.method = head.method();
     this.version = head.protocolVersion();

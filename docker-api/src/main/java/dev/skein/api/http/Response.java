@@ -61,9 +61,9 @@ public sealed interface Response {
     void write(byte[] bytes) throws IOException, InterruptedException;
   }
 
-  /// This answer with its Raft index.
+  /// This answer with its Raft index; 0 stands for none.
   default Response at(long index) {
-    return new Indexed(this, index);
+    return index == 0 ? this : new Indexed(this, index);
   }
 
   static Response json(JsonElement body) {

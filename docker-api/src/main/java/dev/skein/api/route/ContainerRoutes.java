@@ -139,7 +139,9 @@ final class ContainerRoutes {
     if (platform != null && !platform.equals(Host.OS + "/" + Host.ARCHITECTURE)) {
       throw ApiException.badRequest("the platform " + platform + " is not this node's");
     }
-    var config = ProtoJson.fromJson(request.json(), ContainerConfig.getDefaultInstance(), false);
+    var config =
+        AuditEntry.noted(
+            ProtoJson.fromJson(request.json(), ContainerConfig.getDefaultInstance(), false));
     var id = containers.newId();
     var name = requireNonNullElse(request.query("name"), names.next() + "-" + id.substring(0, 4));
     containers

@@ -85,7 +85,7 @@ final class ExecRoutes {
     // Docker's Python library and Portainer repeat the path's parameter.
     json.remove("Container");
     json.remove("id");
-    var config = ProtoJson.fromJson(json, ExecConfig.getDefaultInstance(), false);
+    var config = AuditEntry.noted(ProtoJson.fromJson(json, ExecConfig.getDefaultInstance(), false));
     if (config.getCmdCount() == 0) {
       throw badRequest("No exec command specified");
     }
@@ -124,6 +124,7 @@ final class ExecRoutes {
 
   private Response start(Request request) throws Exception {
     var exec = find(request);
+    AuditEntry.noted(exec.run());
     if (request.json().get("Detach") instanceof JsonPrimitive detach && detach.getAsBoolean()) {
       exec.startDetached();
       return new Response.Empty(200);

@@ -147,7 +147,8 @@ final class NetworkRoutes {
     if (body.remove("EnableIPv4") instanceof JsonPrimitive ipv4 && !ipv4.getAsBoolean()) {
       throw badRequest("IPv4 cannot be disabled in an overlay network");
     }
-    return ProtoJson.fromJson(body, NetworkSpec.getDefaultInstance(), request.isDockers());
+    return AuditEntry.noted(
+        ProtoJson.fromJson(body, NetworkSpec.getDefaultInstance(), request.isDockers()));
   }
 
   /// Returns the Raft index of the change.
@@ -164,9 +165,10 @@ final class NetworkRoutes {
     var unused =
         node.info().getControlAvailable() ? ofCluster(List.of(dangling)) : Stream.<Network>of();
     var deleted = new JsonArray();
+    var index = 0L;
     for (var network : unused.filter(chosen).toList()) {
       try {
-        remove(network.getId());
+        index = remove(network.getId());
         deleted.add(network.getSpec().getName());
       } catch (StatusException e) {
         // Someone may have removed the network, or begun to use it, since it was listed.
@@ -178,6 +180,6 @@ final class NetworkRoutes {
     }
     var json = new JsonObject();
     json.add("NetworksDeleted", deleted);
-    return Response.json(json);
+    return Response.json(json).at(index);
   }
 }

@@ -32,7 +32,7 @@ final class Queries {
   ///
   /// @throws dev.skein.api.ApiException 400, naming the field, if the body is invalid
   static <M extends Message> M body(Request request, M prototype) {
-    return ProtoJson.fromJson(request.json(), prototype, request.isDockers());
+    return AuditEntry.noted(ProtoJson.fromJson(request.json(), prototype, request.isDockers()));
   }
 
   /// `filters`, in either format of Docker's clients: `{"name":{"a":true}}` or `{"name":["a"]}`.

@@ -56,6 +56,7 @@ final class RearrangeRoutes {
         throw badRequest("invalid 'maxMoves' value '" + maxMoves + "', expected a whole number");
       }
     }
-    return Response.json(ProtoJson.toJson(control.call().rearrange(asked.build())));
+    var done = control.call().rearrange(asked.build());
+    return Response.json(ProtoJson.toJson(done)).at(done.getIndex());
   }
 }

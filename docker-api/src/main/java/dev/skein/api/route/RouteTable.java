@@ -30,6 +30,7 @@ public final class RouteTable {
     var host = Host.read();
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
+    var audit = new AuditRoutes(node, monitor);
     return Stream.of(
             new SystemRoutes(config, client, node, inventory, host, clock).routes(),
             new SwarmRoutes(client, node).routes(),
@@ -48,9 +49,11 @@ public final class RouteTable {
             new StatsRoutes(client).routes(),
             new VolumeRoutes(node).routes(),
             MonitorRoutes.of(monitor),
+            audit.routes(),
             new RearrangeRoutes(client).routes(),
             new SkeinRoutes(config, client, node, host, clock).routes())
         .flatMap(List::stream)
+        .map(audit::audited)
         .toList();
   }
 }

@@ -86,6 +86,7 @@ final class ServiceRoutes {
       throws StatusException {
     for (var attempt = 1; ; attempt++) {
       named.getSpecBuilder().setName(names.next());
+      AuditEntry.noted(named.getSpec());
       try {
         return control.call().createService(named.build());
       } catch (StatusException e) {
@@ -132,7 +133,7 @@ final class ServiceRoutes {
   private static ServiceSpec spec(Request request) {
     var read = Queries.body(request, ServiceSpec.getDefaultInstance());
     var spec = ProcessImage.normalized(read);
-    return counted(spec);
+    return AuditEntry.noted(counted(spec));
   }
 
   /// Fills in replica and completion counts: Docker stores them, and its clients read them without

@@ -1,5 +1,6 @@
 package dev.skein.manager.auth;
 
+import dev.skein.proto.v1.AuditTrailGrpc;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.DispatcherGrpc;
@@ -24,6 +25,8 @@ enum AccessPolicy {
           ExecRelayGrpc.SERVICE_NAME,
           MEMBERS,
           ExecGrpc.SERVICE_NAME,
+          MANAGERS,
+          AuditTrailGrpc.SERVICE_NAME,
           MANAGERS,
           ControlGrpc.SERVICE_NAME,
           MANAGERS,

@@ -40,9 +40,12 @@ public final class CallerInterceptor implements ServerInterceptor {
   private final @Nullable Caller local;
   private final Roster roster;
   private final InstantSource clock;
+  private final @Nullable CallAudit audit;
   private final CallLimit calls = new CallLimit();
 
-  private CallerInterceptor(@Nullable Caller local, Roster roster, InstantSource clock) {
+  private CallerInterceptor(
+      @Nullable Caller local, Roster roster, InstantSource clock, @Nullable CallAudit audit) {
+    this.audit = audit;
     this.local = local;
     this.roster = roster;
     this.clock = clock;
@@ -50,7 +53,12 @@ public final class CallerInterceptor implements ServerInterceptor {
 
   /// For the server that other nodes reach over TLS.
   public static CallerInterceptor forRemoteCalls(Roster roster, InstantSource clock) {
-    return new CallerInterceptor(null, roster, clock);
+    return new CallerInterceptor(null, roster, clock, null);
+  }
+
+  /// A new interceptor like this one that writes the audit log.
+  public CallerInterceptor recording(CallAudit audit) {
+    return new CallerInterceptor(local, roster, clock, audit);
   }
 
   /// For the in-process server, where this node is the only caller.
@@ -58,7 +66,8 @@ public final class CallerInterceptor implements ServerInterceptor {
     return new CallerInterceptor(
         new Caller(nodeId, NodeRole.NODE_ROLE_MANAGER, null),
         (ignored, certified) -> certified,
-        () -> Instant.EPOCH);
+        () -> Instant.EPOCH,
+        null);
   }
 
   /// Headers that forward a call on behalf of `caller`. Servers accept them only from managers.
@@ -77,25 +86,27 @@ public final class CallerInterceptor implements ServerInterceptor {
   @Override
   public <ReqT, RespT> ServerCall.Listener<ReqT> interceptCall(
       ServerCall<ReqT, RespT> call, Metadata headers, ServerCallHandler<ReqT, RespT> next) {
-    Caller connected;
+    var connected = Caller.ANONYMOUS;
     Caller certified;
     try {
       connected = identify(call);
       certified = behind(connected, headers);
     } catch (IllegalArgumentException e) {
-      return refuse(call, Status.UNAUTHENTICATED.withDescription(e.getMessage()));
+      return refuse(call, connected, Status.UNAUTHENTICATED.withDescription(e.getMessage()));
     }
     var caller = present(certified);
     var method = call.getMethodDescriptor();
     if (certified.isMember() && !caller.isMember()) {
       return refuse(
           call,
+          caller,
           Status.PERMISSION_DENIED.withDescription(
               "node " + caller.nodeId() + " is not a member of this swarm (any more)"));
     }
     if (caller.outOfDate() != null && !RENEWAL.equals(method.getFullMethodName())) {
       return refuse(
           call,
+          caller,
           Status.UNAUTHENTICATED.withDescription(
               "the certificate of node %s, valid until %s, can only be renewed (the time here is %s)"
                   .formatted(caller.nodeId(), caller.outOfDate(), clock.instant())));
@@ -103,25 +114,30 @@ public final class CallerInterceptor implements ServerInterceptor {
     if (!AccessPolicy.allows(String.valueOf(method.getServiceName()), caller)) {
       return refuse(
           call,
+          caller,
           Status.PERMISSION_DENIED.withDescription(
               (caller.isMember() ? "a worker" : "a caller without a certificate")
                   + " may not call "
                   + method.getFullMethodName()));
     }
+    // A forwarded call is recorded by the first manager, which knows the caller's address.
+    var handler =
+        audit != null && certified.equals(connected) ? audit.watching(call, caller, next) : next;
     var context = Context.current().withValue(Caller.KEY, caller);
     // The forwarding manager has already counted callers without a certificate.
     if (caller.isManager() || (connected.isMember() && !caller.isMember())) {
-      return Contexts.interceptCall(context, call, headers, next);
+      return Contexts.interceptCall(context, call, headers, handler);
     }
     var holder = CallLimit.holder(caller, call);
     var max = caller.isMember() ? CallLimit.WORKER : CallLimit.STRANGERS;
     if (!calls.begin(holder, max)) {
       return refuse(
           call,
+          caller,
           Status.RESOURCE_EXHAUSTED.withDescription(
               "%s has %d calls open, the limit".formatted(holder, max)));
     }
-    return calls.counted(holder, Contexts.interceptCall(context, call, headers, next));
+    return calls.counted(holder, Contexts.interceptCall(context, call, headers, handler));
   }
 
   private Caller identify(ServerCall<?, ?> call) {
@@ -170,7 +186,11 @@ public final class CallerInterceptor implements ServerInterceptor {
         parts[0], role, parts.length == 3 ? Instant.ofEpochSecond(Long.parseLong(parts[2])) : null);
   }
 
-  private static <ReqT> ServerCall.Listener<ReqT> refuse(ServerCall<ReqT, ?> call, Status status) {
+  private <ReqT> ServerCall.Listener<ReqT> refuse(
+      ServerCall<ReqT, ?> call, Caller caller, Status status) {
+    if (audit != null) {
+      audit.refused(call, caller, status);
+    }
     call.close(status, new Metadata());
     return new ServerCall.Listener<>() {};
   }

@@ -246,7 +246,7 @@ public final class CertificateAuthorityService
     }
     node.setCertificateExpiresAt(Times.timestamp(now.plus(expiry)));
     var change = isNew ? ChangeSets.create(node.build()) : ChangeSets.update(node.build());
-    Answer.await(store.propose(ChangeSets.of(now, change)));
+    var index = Answer.await(store.propose(ChangeSets.of(now, change)));
     if (!Roots.trusted(cluster(store.state())).equals(Roots.trusted(cluster))) {
       // The rotation did not wait for a node that it did not know yet.
       throw Status.ABORTED.withDescription("the root is being rotated; try again").asException();
@@ -254,6 +254,7 @@ public final class CertificateAuthorityService
     return IssueCertificateResponse.newBuilder()
         .setNodeId(node.getId())
         .setCertificate(certificate)
+        .setIndex(index)
         .setRole(node.getRole())
         .setTrustRoot(Roots.trusted(cluster))
         .setUnlockKey(node.getRole() == NodeRole.NODE_ROLE_MANAGER ? cluster.getUnlockKey() : "")

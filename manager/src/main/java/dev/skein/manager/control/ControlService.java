@@ -406,8 +406,10 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var id = ids.next();
           var now = clock.instant();
           if (!request.getDryRun()) {
-            mutations.commit(new Mutation.Rearrange(request, id, now));
-            return RearrangeAdmission.answer(store.state(), id);
+            var done = mutations.commit(new Mutation.Rearrange(request, id, now));
+            return RearrangeAdmission.answer(store.state(), id).toBuilder()
+                .setIndex(done.index())
+                .build();
           }
           return RearrangeAdmission.proposal(Answer.await(store.read()), request);
         });

@@ -4,6 +4,8 @@ import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import io.grpc.Channel;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +49,15 @@ public interface LocalNode {
   /// Joins a swarm and returns once joined. 503 if it is already a member or no manager answers,
   /// 500 for a malformed token, 400 for a wrong secret.
   void join(JoinRequest request) throws InterruptedException;
+
+  /// Makes this node the only manager of a backup's swarm and returns its node id. 503 if it is
+  /// already a member, 409 if a
+  /// manager of that swarm still runs.
+  String restore(RestoreRequest request, Backup backup) throws InterruptedException;
+
+  /// Connects this member to its swarm's manager at `host[:port]`; its tasks keep running. 403 if
+  /// that refuses it, 503 outside a swarm or without an answer.
+  void rejoin(String manager) throws InterruptedException;
 
   /// Leaves the swarm. 503 outside a swarm, or on a manager without `force`.
   void leave(boolean force) throws InterruptedException;

@@ -9,6 +9,8 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.RemoteManager;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import org.jspecify.annotations.Nullable;
 
@@ -96,4 +98,14 @@ final class FakeNode implements LocalNode {
 
   @Override
   public void awaitUnlockKey(String key) {}
+
+  @Override
+  public String restore(RestoreRequest request, Backup backup) {
+    throw new UnsupportedOperationException();
+  }
+
+  @Override
+  public void rejoin(String manager) {
+    throw new UnsupportedOperationException();
+  }
 }

@@ -3,6 +3,7 @@ package dev.skein.manager;
 import dev.skein.manager.auth.CallAudit;
 import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.autoscale.Autoscaler;
+import dev.skein.manager.backup.BackupScheduler;
 import dev.skein.manager.ca.CertificateAuthorityService;
 import dev.skein.manager.control.Admission;
 import dev.skein.manager.control.ClusterMetrics;
@@ -145,6 +146,7 @@ public final class ManagerNode implements AutoCloseable {
             dispatcher,
             execs,
             new RoleFollower(store, roster),
+            new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     this.services =
         List.of(

@@ -6,14 +6,18 @@ import dev.skein.node.identity.NodeTls;
 import dev.skein.node.identity.RootCheck;
 import dev.skein.proto.v1.DataKey;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
+import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RaftTls;
+import dev.skein.state.ratis.SeededGroup;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
+import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.WrappingKey;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -109,6 +113,17 @@ final class LocalManager {
     run(saved(Keyring.generate(random)), List.of(raftMember()));
   }
 
+  /// Starts the only manager of a restored cluster.
+  void startFrom(ClusterState state) throws IOException {
+    var keyring = saved(Keyring.generate(random));
+    SeededGroup.create(
+        raftConfig(List.of()),
+        new Sealer(keyring, random),
+        state.index(),
+        out -> SnapshotCodec.write(state, out));
+    run(keyring, List.of());
+  }
+
   /// Restarts the manager that ran here before.
   ///
   /// @throws IOException if its state is damaged or incomplete, or a port is taken
@@ -157,7 +172,7 @@ final class LocalManager {
     }
     var keyring = saved(Keyring.of(welcome.getActiveDataKey(), keys));
     var raftId = id;
-    record.change(changed -> changed.setRaftId(raftId));
+    record.change(changed -> changed.setRaftId(raftId).setRestoreIndex(welcome.getRestoreIndex()));
     run(keyring, List.of());
   }
 
@@ -173,16 +188,7 @@ final class LocalManager {
   private void run(Keyring keyring, List<RaftMember> bootstrap) throws IOException {
     renewer.bridge();
     var addresses = NodeAddresses.of(record.get());
-    var raft =
-        new RaftConfig(
-            record.get().getClusterId(),
-            raftMember(),
-            addresses.listenHost(),
-            files.raft(),
-            bootstrap,
-            RaftTiming.DEFAULT,
-            new RaftTls(tls.keyManager(), tls.managersOnly()),
-            RaftConfig.SNAPSHOT_ENTRIES);
+    var raft = raftConfig(bootstrap);
     var started =
         new ManagerNode(
             new ManagerConfig(
@@ -204,6 +210,22 @@ final class LocalManager {
     running = started;
     removed = false;
     serve();
+  }
+
+  /// A restored swarm is another Raft group. Otherwise surviving managers could overwrite the log
+  // of
+  /// a new one at a former address.
+  private RaftConfig raftConfig(List<RaftMember> bootstrap) {
+    var restored = record.get().getRestoreIndex();
+    return new RaftConfig(
+        record.get().getClusterId() + (restored == 0 ? "" : "@" + restored),
+        raftMember(),
+        NodeAddresses.of(record.get()).listenHost(),
+        files.raft(),
+        bootstrap,
+        RaftTiming.DEFAULT,
+        new RaftTls(tls.keyManager(), tls.managersOnly()),
+        RaftConfig.SNAPSHOT_ENTRIES);
   }
 
   private void serve() {

@@ -69,6 +69,12 @@ final class ManagerGroup {
     }
   }
 
+  /// Whether this node has a manager's state from before the swarm was restored.
+  boolean isSuperseded() {
+    var present = record.get();
+    return !present.getRaftId().isEmpty() && told.getRestoreIndex() > present.getRestoreIndex();
+  }
+
   /// The known managers. The id is empty until a session has supplied it.
   List<RemoteManager> known() {
     var found = new ArrayList<RemoteManager>();

@@ -155,7 +155,7 @@ final class Member implements AutoCloseable {
     var dismissed = manager.isRemoved() || (!certified && isSurelyWorker());
     // A demotion that a crash interrupted leaves state without a manager.
     var abandoned = !certified && hasLeftGroup() && manager.hasKeys();
-    if (abandoned || (manager.running() != null && dismissed)) {
+    if (abandoned || group.isSuperseded() || (manager.running() != null && dismissed)) {
       LOG.info("this node is no manager any more");
       manager.retire();
       if (certified || identityStore.unlockKey() != null) {
@@ -256,6 +256,9 @@ final class Member implements AutoCloseable {
     @Override
     public void managersChanged(ManagerList managers) {
       group.update(managers);
+      if (group.isSuperseded()) {
+        owner.roleMayHaveChanged();
+      }
       if (needsOtherKey(managers.getUnlockKeyDigest())
           || !managers.getTrustRoot().equals(tls.identity().trustRoot())) {
         renewer.renewNow();

@@ -12,6 +12,8 @@ import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.NewerStateException;
 import dev.skein.state.ratis.RaftStorageException;
@@ -42,6 +44,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private static final String ALREADY =
       "This node is already part of a swarm. Use \"skein swarm leave\" to leave this swarm and join"
           + " another one.";
+  private static final String LOCKED = "this manager is locked: run \"skein swarm unlock\" first";
   private static final String LATE =
       "Timeout was reached before node joined. The attempt to join the swarm will continue in the"
           + " background. Use the \"skein info\" command to see the current swarm status of your"
@@ -227,7 +230,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
 
   private Member foundAgain(InitRequest request) throws Exception {
     if (isLocked()) {
-      throw new ApiException(503, "this manager is locked: run \"skein swarm unlock\" first");
+      throw new ApiException(503, LOCKED);
     }
     try {
       return founder().foundAgain(request, this::deactivate);
@@ -257,6 +260,37 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
             error = joined.late();
             retryFollow();
             throw new ApiException(503, LATE + error);
+          }
+          return "";
+        });
+  }
+
+  // ---- restore
+
+  @Override
+  public String restore(RestoreRequest request, Backup backup) throws InterruptedException {
+    return onThread(
+        () -> {
+          requireInactive();
+          var restored = founder().restore(request, backup);
+          activateNew(restored, () -> {});
+          return restored.record().getNodeId();
+        });
+  }
+
+  @Override
+  public void rejoin(String manager) throws InterruptedException {
+    onThread(
+        () -> {
+          if (member == null) {
+            throw new ApiException(503, isLocked() ? LOCKED : "This node is not part of a swarm");
+          }
+          try {
+            Survivors.rejoin(files, manager, this::deactivate);
+          } finally {
+            if (member == null) {
+              resume();
+            }
           }
           return "";
         });

@@ -4,11 +4,13 @@ import dev.skein.api.ApiException;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.auth.NodeSubject;
+import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.RootAuthority;
 import dev.skein.manager.control.Admission;
 import dev.skein.manager.control.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.Roots;
 import dev.skein.model.Times;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.ChangeSet;
@@ -22,19 +24,22 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
+import java.time.Instant;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
 
-/// `swarm init`: makes this node the first manager of a new swarm, or the only one of its old
-/// swarm.
+/// `swarm init` and `restore`: makes this node the first manager of a new swarm, or the only one of
+/// an old swarm.
 final class SwarmFounder {
 
   private static final String NOT_A_MANAGER =
@@ -72,50 +77,97 @@ final class SwarmFounder {
     var settings = DataPath.of(request);
     requireUsable(addresses);
     var now = SystemClock.WALL.instant();
-    var ids = new IdSource(random);
-    var clusterId = ids.next();
-    var nodeId = ids.next();
     var root = RootAuthority.create(now, random);
-    var expiry =
-        Defaults.nodeCertificateExpiry(Cluster.newBuilder().setSpec(request.getSpec()).build());
-    var keys = CertificateRequest.newKeyPair();
-    var certificate =
-        RootAuthority.of(root, random)
-            .issue(
-                CertificateRequest.create(keys),
-                new NodeSubject(nodeId, NodeRole.NODE_ROLE_MANAGER, clusterId),
-                now,
-                expiry);
     if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
       settings.setUnlockKey(UnlockKey.generate(random).text());
     }
-    var identity =
-        Identity.parse(keys.getPrivate(), certificate, root.getCertificate())
-            .withUnlockKey(UnlockKey.of(settings.getUnlockKey()));
-    var record =
-        addresses.record().toBuilder()
-            .setDataPathAddr(dataAddress)
-            .setNodeId(nodeId)
-            .setClusterId(clusterId)
-            .setRole(NodeRole.NODE_ROLE_MANAGER)
-            .setRaftId(LocalManager.newRaftId(random))
-            .addManagers(addresses.rpc())
+    var cluster =
+        settings
+            .setId(new IdSource(random).next())
+            .setSpec(request.getSpec())
+            .setRootCa(root)
             .build();
+    var identity = firstIdentity(cluster, now);
+    var record = firstRecord(cluster, identity, addresses, dataAddress);
+    return establish(
+        record,
+        identity,
+        founded -> {
+          founded.manager().startFirst();
+          var node = self(record, identity, request.getAvailability());
+          commitFirst(founded, Bootstrap.create(cluster, root, node, now, random));
+        });
+  }
+
+  /// Makes this node the only manager of a backup's swarm.
+  ///
+  /// @return the member, not yet started
+  /// @throws ApiException if the request is invalid, or a manager of that swarm still runs
+  Member restore(RestoreRequest request, Backup backup) throws Exception {
+    var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
+    var dataAddress = DataPath.address(request.getDataPathAddr());
+    requireUsable(addresses);
+    var now = SystemClock.WALL.instant();
+    var cluster = RestoredState.cluster(backup, request, now, random);
+    var identity = firstIdentity(cluster, now);
+    if (!request.getDropNodes()) {
+      Survivors.requireNoManager(backup.info().getManagersList(), identity);
+    }
+    var record = firstRecord(cluster, identity, addresses, dataAddress);
+    var state =
+        RestoredState.of(
+            backup, request, cluster, self(record, identity, request.getAvailability()));
+    return establish(
+        record,
+        identity,
+        restored -> {
+          restored.manager().startFrom(state);
+          var _ = awaitLeader(restored);
+        });
+  }
+
+  private Identity firstIdentity(Cluster cluster, Instant now) {
+    var keys = CertificateRequest.newKeyPair();
+    var certificate =
+        RootAuthority.of(Roots.issuer(cluster), random)
+            .issue(
+                CertificateRequest.create(keys),
+                new NodeSubject(
+                    new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId()),
+                now,
+                Defaults.nodeCertificateExpiry(cluster));
+    return Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster))
+        .withUnlockKey(UnlockKey.of(cluster.getUnlockKey()));
+  }
+
+  private NodeRecord firstRecord(
+      Cluster cluster, Identity identity, NodeAddresses addresses, String dataAddress) {
+    return addresses.record().toBuilder()
+        .setDataPathAddr(dataAddress)
+        .setNodeId(identity.subject().nodeId())
+        .setClusterId(cluster.getId())
+        .setRole(NodeRole.NODE_ROLE_MANAGER)
+        .setRaftId(LocalManager.newRaftId(random))
+        .setRestoreIndex(cluster.getRestoration().getIndex())
+        .addManagers(addresses.rpc())
+        .build();
+  }
+
+  /// Starts a swarm's only manager with its first state.
+  private interface FirstStart {
+    void of(Member member) throws Exception;
+  }
+
+  /// All or nothing: after a crash, the next daemon deletes what an incomplete record has beside
+  // it.
+  private Member establish(NodeRecord record, Identity identity, FirstStart start)
+      throws Exception {
     var founded = members.apply(record, identity);
     try {
       files.forget();
       files.writeRecord(record.toBuilder().setIncomplete(true).build());
       files.identityStore().save(identity);
-      founded.manager().startFirst();
-      var node = self(record, identity, request.getAvailability());
-      commitFirst(
-          founded,
-          Bootstrap.create(
-              settings.setId(clusterId).setSpec(request.getSpec()).build(),
-              root,
-              node,
-              now,
-              random));
+      start.of(founded);
       files.writeRecord(record);
     } catch (Exception e) {
       founded.close();

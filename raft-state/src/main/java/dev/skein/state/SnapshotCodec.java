@@ -52,6 +52,15 @@ public final class SnapshotCodec {
   /// @throws NewerStateException when it contains features of a newer program
   /// @throws IOException when reading the stream fails
   public static ClusterState read(InputStream in) throws IOException {
+    return read(in, true);
+  }
+
+  /// Checks a stream as [#read] does, but keeps only the cluster object in memory.
+  static void check(InputStream in) throws IOException {
+    var _ = read(in, false);
+  }
+
+  private static ClusterState read(InputStream in, boolean keepAll) throws IOException {
     var coded = CodedInputStream.newInstance(in, BUFFER_BYTES);
     try {
       var header = coded.readMessage(SnapshotHeader.parser(), EXTENSIONS);
@@ -66,7 +75,9 @@ public final class SnapshotCodec {
         coded.resetSizeCounter();
         var object = coded.readMessage(Object.parser(), EXTENSIONS);
         requireNone(Features.objection(header.getFeatureLevel(), object));
-        editor.load(object, canonical);
+        if (keepAll || object.hasCluster()) {
+          editor.load(object, canonical);
+        }
       }
       if (!coded.isAtEnd()) {
         throw new SnapshotException(

@@ -14,6 +14,7 @@ import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -173,6 +174,44 @@ public final class EngineClient implements Closeable {
       throw refusal(response);
     }
     return new Duplex(response.body(), requireNonNull(connection).sending());
+  }
+
+  /// Sends a POST that changes nothing, and copies the answer to `to`.
+  public void download(String target, JsonElement body, OutputStream to) throws IOException {
+    try {
+      var _ = exchange("POST", target, body, response -> response.body().transferTo(to));
+    } catch (UnknownOutcomeException e) {
+      // The cause may be a full disk as well as a broken connection.
+      Throwable cause = requireNonNull(e.getCause());
+      throw new IOException(
+          "the transfer broke off: " + Objects.toString(cause.getMessage(), "it took too long"), e);
+    }
+  }
+
+  /// Sends a POST, then `content` on the upgraded connection. The daemon answers there with an
+  /// object, which has a `message` if it refuses.
+  public JsonObject upload(String target, JsonElement body, InputStream content)
+      throws IOException {
+    JsonElement answer =
+        exchange(
+            "POST",
+            target,
+            body,
+            response -> {
+              try (OutputStream sent = requireNonNull(connection).sending()) {
+                content.transferTo(sent);
+              } catch (IOException e) {
+                // The daemon may have refused after the first bytes; its answer says why.
+              }
+              return Json.parse(readText(response));
+            });
+    if (!(answer instanceof JsonObject object)) {
+      throw unexpected(target);
+    }
+    if (object.has("message")) {
+      throw new ApiException(400, Json.text(object, "message"));
+    }
+    return object;
   }
 
   /// A connection's two directions, each for a thread of its own.

@@ -72,6 +72,7 @@ final class InfoCommand {
         }
         sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
         sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
+        BackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);
       }
       sheet.innerIf("Node Address", Json.text(info, "Swarm.NodeAddr"));
       if (!Json.array(info, "Swarm.RemoteManagers").isEmpty()) {

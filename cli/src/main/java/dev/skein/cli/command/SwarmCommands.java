@@ -17,12 +17,12 @@ import java.util.function.Consumer;
 
 /// `skein swarm …`
 final class SwarmCommands {
-  private static final Flag ADVERTISE =
+  static final Flag ADVERTISE =
       Flag.string(
           "advertise-addr",
           "string",
           "Address that other nodes reach this one at (format: <ip|interface>[:port])");
-  private static final Flag LISTEN =
+  static final Flag LISTEN =
       Flag.string(
               "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
           .byDefault(Defaults.LISTEN_ADDRESS);
@@ -33,7 +33,7 @@ final class SwarmCommands {
           "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
   private static final Flag POOL_MASK =
       Flag.uint("default-addr-pool-mask-length", "Length of the subnets' prefix").byDefault("24");
-  private static final Flag DATA_ADDRESS =
+  static final Flag DATA_ADDRESS =
       Flag.string(
           "data-path-addr",
           "string",
@@ -41,7 +41,7 @@ final class SwarmCommands {
   private static final Flag DATA_PORT =
       Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
           .byDefault("4789");
-  private static final Flag AVAILABILITY =
+  static final Flag AVAILABILITY =
       Flag.choice("availability", "Availability of the node", "active", "pause", "drain")
           .byDefault("active");
   static final Flag CERT_EXPIRY =
@@ -84,6 +84,11 @@ final class SwarmCommands {
             new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
             new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
             new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
+            new Entry("backup", "Save the swarm's state in a sealed file", SwarmBackup::backup),
+            new Entry(
+                "backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
+            new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
+            new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
             new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
             new Entry(
                 "consolidate",
@@ -165,6 +170,7 @@ final class SwarmCommands {
     arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
+    BackupFlags.apply(spec, arguments);
   }
 
   static Leaf join() {
@@ -260,8 +266,8 @@ final class SwarmCommands {
     return Json.text(swarm, role.equals("worker") ? "JoinTokens.Worker" : "JoinTokens.Manager");
   }
 
-  private static void printJoin(
-      CommandContext context, EngineClient client, String nodeId, String role) throws IOException {
+  static void printJoin(CommandContext context, EngineClient client, String nodeId, String role)
+      throws IOException {
     JsonObject node = client.object(Query.of("/nodes", nodeId).toString());
     JsonObject swarm = client.object("/swarm");
     context.println("To add a " + role + " to this swarm, run the following command:\n");
@@ -298,14 +304,22 @@ final class SwarmCommands {
             STRATEGY,
             AUTO_REBALANCE,
             SwarmLock.AUTOLOCK)
+        .flags(BackupFlags.all())
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
-            "skein swarm update --auto-rebalance")
+            "skein swarm update --auto-rebalance",
+            "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
+                + " pass")
         .calls(
             (context, arguments, client) -> {
               change(client, query -> {}, spec -> applySettings(spec, arguments));
               context.println("Swarm updated.");
+              if (BackupFlags.schedules(arguments)) {
+                context.println(
+                    "'skein info' shows how backups go. Keep their passphrase outside the swarm"
+                        + " too.");
+              }
               if (arguments.is("autolock")) {
                 SwarmLock.printKey(context, client, false);
               }

@@ -34,6 +34,7 @@ public final class RouteTable {
     return Stream.of(
             new SystemRoutes(config, client, node, inventory, host, clock).routes(),
             new SwarmRoutes(client, node).routes(),
+            new BackupRoutes(client, node, clock).routes(),
             new NodeRoutes(client, node).routes(),
             new NetworkRoutes(client, node, clock).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),

@@ -45,6 +45,10 @@ public final class CertificateAuthorityService
   /// state.
   public static final int NODES_MAX = 10_000;
 
+  /// The refusal of a manager that has heard from no leader since its start.
+  public static final String NO_STATE =
+      "this manager does not know the swarm's state yet; try again";
+
   private static final int ATTEMPTS_MAX = 10;
 
   private final ClusterStore store;
@@ -278,9 +282,7 @@ public final class CertificateAuthorityService
   private static Cluster cluster(ClusterState state) throws StatusException {
     var cluster = state.cluster();
     if (cluster == null) {
-      throw Status.UNAVAILABLE
-          .withDescription("this manager does not know the swarm's state yet; try again")
-          .asException();
+      throw Status.UNAVAILABLE.withDescription(NO_STATE).asException();
     }
     return cluster;
   }

@@ -33,6 +33,9 @@ public final class Admission {
   /// Validates the spec of a new cluster, which has no state yet.
   public static void requireValid(ClusterSpec spec) throws Rejection {
     ClusterAdmission.check(spec);
+    if (spec.hasBackup()) {
+      throw Rejection.invalid("schedule backups afterwards, with \"skein swarm update\"");
+    }
   }
 
   /// Validates the spec of a joining node.

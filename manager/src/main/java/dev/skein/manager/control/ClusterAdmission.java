@@ -53,6 +53,7 @@ final class ClusterAdmission {
             name, spec.getName());
       }
       updated.setSpec(spec);
+      schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
         updated.getSpecBuilder().setName(cluster.getSpec().getName());
       }
@@ -67,6 +68,20 @@ final class ClusterAdmission {
     lock(updated, request.getRotateUnlockKey());
     rotateRoot(state, updated, now);
     return Admitted.of(cluster.getId(), ChangeSets.update(updated.build()));
+  }
+
+  /// New settings make a backup due at once, so that a mistake shows while its author still looks.
+  private static void schedule(ClusterState state, ClusterSpec before, Cluster.Builder cluster)
+      throws Rejection {
+    var spec = cluster.getSpec();
+    if (!spec.hasBackup()) {
+      cluster.clearBackupStatus();
+    } else if (!before.hasBackup() || !spec.getBackup().equals(before.getBackup())) {
+      BackupRules.check(state, spec.getBackup());
+      if (cluster.hasBackupStatus()) {
+        cluster.getBackupStatusBuilder().clearNextAt();
+      }
+    }
   }
 
   private void lock(Cluster.Builder cluster, boolean rotate) throws Rejection {

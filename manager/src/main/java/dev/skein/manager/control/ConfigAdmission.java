@@ -91,6 +91,9 @@ final class ConfigAdmission {
     if (spec.hasTemplating()) {
       checkTemplate(spec);
     }
+    if (sealsBackups(state, spec)) {
+      BackupRules.checkPassphrase(spec);
+    }
     var config = Config.newBuilder().setId(id).setSpec(spec).build();
     checkRoom(state, 1, config.getSerializedSize());
     return ChangeSets.create(kind, config);
@@ -170,6 +173,9 @@ final class ConfigAdmission {
   /// Removes all versions. An update under way may still roll back to them.
   Admitted remove(ClusterState state, String ref) throws Rejection {
     var config = latest(state, ref);
+    if (sealsBackups(state, config.getSpec())) {
+      throw invalid("secret '%s' is in use by the scheduled backups", config.getSpec().getName());
+    }
     var versions = versions(state, config);
     var users =
         services(state)
@@ -195,6 +201,13 @@ final class ConfigAdmission {
                         ? ChangeSets.remove(kind, id, config.getVersion())
                         : ChangeSets.remove(kind, id));
     return new Admitted(config.getId(), changes.toList(), List.of());
+  }
+
+  private boolean sealsBackups(ClusterState state, ConfigSpec spec) {
+    var cluster = state.cluster();
+    return kind.equals(Kinds.SECRET)
+        && cluster != null
+        && cluster.getSpec().getBackup().getSecret().equalsIgnoreCase(spec.getName());
   }
 
   private Config latest(ClusterState state, String ref) throws Rejection {

@@ -545,6 +545,7 @@ public final class DispatcherCore {
     Cluster cluster = state.cluster();
     if (cluster != null) {
       list.setTrustRoot(Roots.trusted(cluster))
+          .setRestoreIndex(cluster.getRestoration().getIndex())
           .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
     }
     for (Node node : state.nodes().values()) {

@@ -1,8 +1,10 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.plan.Wait;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
@@ -71,9 +73,25 @@ final class Presence {
     this.timing = timing;
     this.warn = warn;
     this.featureLevel = Features.level(state.cluster());
+    var usual = standstill ? timing.standstill() : timing.takeover();
     for (var node : state.nodes().values()) {
-      expect(node, standstill ? timing.standstill() : timing.takeover(), now);
+      var rejoin = timeToRejoin(state.cluster(), node, now);
+      expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
     }
+  }
+
+  /// The time left for a node that has not reported since the swarm was restored; zero for other
+  /// nodes.
+  private static Duration timeToRejoin(@Nullable Cluster cluster, Node node, Instant now) {
+    var since = node.getStatus().getSince();
+    if (cluster == null
+        || !cluster.hasRestoration()
+        || !since.equals(cluster.getRestoration().getRestoredAt())) {
+      return Duration.ZERO;
+    }
+    var wait =
+        new Wait(Times.instant(since), Times.duration(cluster.getRestoration().getRejoinWithin()));
+    return Duration.between(now, wait.end(now));
   }
 
   /// Applies a changed heartbeat period.

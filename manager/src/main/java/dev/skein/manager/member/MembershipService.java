@@ -138,7 +138,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
     var answer = JoinRaftResponse.newBuilder();
     var cluster = state.cluster();
     if (cluster != null) {
-      answer.setClusterId(cluster.getId());
+      answer.setClusterId(cluster.getId()).setRestoreIndex(cluster.getRestoration().getIndex());
     }
     for (var member : raft.members()) {
       answer.addPeers(RaftPeer.newBuilder().setRaftId(member.id()).setRaftAddr(member.address()));

@@ -38,24 +38,30 @@ final class ForcedCluster {
       }
       LogInspection.Contents contents = LogInspection.salvage(directory);
       long index = Math.max(contents.lastIndex(), contents.configurationIndex() + 1);
-      LogEntryProto configuration =
-          LogEntryProto.newBuilder()
-              .setTerm(contents.lastTerm())
-              .setIndex(index)
-              .setConfigurationEntry(
-                  RaftConfigurationProto.newBuilder()
-                      .addPeers(
-                          RaftPeerProto.newBuilder()
-                              .setId(ByteString.copyFromUtf8(self.id()))
-                              .setAddress(self.address())))
-              .build();
-      DurableFile.write(directory.current().resolve("raft-meta.conf"), configuration.toByteArray());
+      writeSoleMember(directory, self, contents.lastTerm(), index);
       repairBallot(directory.metadata(), contents.lastTerm());
       // The mark would demand entries that are now given up.
       Files.deleteIfExists(directory.mark());
     } catch (OverlappingFileLockException e) {
       throw new RaftStorageException(root, "is in use; stop that manager first", e);
     }
+  }
+
+  /// Writes Ratis' configuration file.
+  static void writeSoleMember(StateDirectory directory, RaftMember self, long term, long index)
+      throws IOException {
+    LogEntryProto configuration =
+        LogEntryProto.newBuilder()
+            .setTerm(term)
+            .setIndex(index)
+            .setConfigurationEntry(
+                RaftConfigurationProto.newBuilder()
+                    .addPeers(
+                        RaftPeerProto.newBuilder()
+                            .setId(ByteString.copyFromUtf8(self.id()))
+                            .setAddress(self.address())))
+            .build();
+    DurableFile.write(directory.current().resolve("raft-meta.conf"), configuration.toByteArray());
   }
 
   /// Renews a damaged or outdated vote: a sole member may vote again, because no other voter

@@ -41,7 +41,6 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
       };
 
   private final Sealer sealer;
-  private volatile @Nullable Path directory;
 
   /// Whether the directory is known to hold no snapshot.
   private volatile boolean empty;
@@ -53,7 +52,6 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   @Override
   public void init(RaftStorage storage) throws IOException {
     Path files = storage.getStorageDir().getStateMachineDir().toPath();
-    directory = files;
     try (Stream<Path> left = Files.list(files)) {
       List<Path> unfinished = left.filter(f -> f.toString().endsWith(".tmp")).toList();
       for (Path file : unfinished) {
@@ -98,6 +96,14 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   void write(TermIndex at, MachineSnapshot snapshot) throws IOException {
     expectSnapshot();
     Path target = getSnapshotFile(at.getTerm(), at.getIndex()).toPath();
+    MD5Hash digest = store(target, snapshot, sealer);
+    updateLatestSnapshot(
+        new SingleFileSnapshotInfo(new FileInfo(target, digest), at.getTerm(), at.getIndex()));
+    cleanupOldSnapshots(KEEP_TWO);
+  }
+
+  /// Writes one snapshot's file and digest.
+  static MD5Hash store(Path target, MachineSnapshot snapshot, Sealer sealer) throws IOException {
     Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
     try {
       try (FileOutputStream file = new FileOutputStream(temporary.toFile())) {
@@ -116,10 +122,8 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
       MD5Hash digest = MD5FileUtil.computeMd5ForFile(temporary.toFile());
       MD5FileUtil.saveMD5File(target.toFile(), digest);
       Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
-      DurableFile.syncDirectory(directory());
-      updateLatestSnapshot(
-          new SingleFileSnapshotInfo(new FileInfo(target, digest), at.getTerm(), at.getIndex()));
-      cleanupOldSnapshots(KEEP_TWO);
+      DurableFile.syncDirectory(target.resolveSibling("."));
+      return digest;
     } catch (IOException | RuntimeException | Error e) {
       // Drop the partial snapshot; the one before it stays.
       Files.deleteIfExists(temporary);
@@ -156,13 +160,5 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
     } catch (SealException | NoSuchFileException e) {
       throw new RaftStorageException(file, "cannot be read: " + e.getMessage(), e);
     }
-  }
-
-  private Path directory() {
-    Path files = directory;
-    if (files == null) {
-      throw new IllegalStateException("the snapshot directory is not known yet");
-    }
-    return files;
   }
 }

@@ -26,7 +26,9 @@ public final class Sealer {
     /// A snapshot stream.
     SNAPSHOT(3),
     /// A locked manager's own keys.
-    LOCKED_KEYS(4);
+    LOCKED_KEYS(4),
+    /// A backup stream.
+    BACKUP(5);
 
     final byte code;
 

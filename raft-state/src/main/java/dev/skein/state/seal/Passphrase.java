@@ -1,0 +1,117 @@
+package dev.skein.state.seal;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import javax.crypto.SecretKeyFactory;
+import javax.crypto.spec.PBEKeySpec;
+
+/// An operator's passphrase, which seals backups. Immutable; never appears in `toString`.
+///
+/// A sealed backup is: `SKEINBAK`, the format (1 byte), a random salt (16), a check value (16), and
+/// a [SealedOutputStream]. PBKDF2-HMAC-SHA-512 derives the stream's key and the check value, which
+/// tells a wrong passphrase from damaged content. Each derivation takes about a second.
+
+public final class Passphrase {
+  private static final int BYTES_MIN = 12;
+  private static final int BYTES_MAX = 1024;
+  private static final byte[] MAGIC = "SKEINBAK".getBytes(StandardCharsets.US_ASCII);
+  private static final int FORMAT = 1;
+  private static final int SALT_BYTES = 16;
+  private static final int CHECK_BYTES = 16;
+
+  /// OWASP's number for this hash. It is part of the format, so a file can't ask for more work.
+  private static final int ITERATIONS = 210_000;
+
+  private final char[] text;
+
+  /// @param bytes any bytes; line ends at their end don't count, so that typing and a file give the
+  ///     same passphrase
+  /// @throws SealException unless 12 to 1024 bytes remain
+  public Passphrase(byte[] bytes) throws SealException {
+    int length = bytes.length;
+    while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
+      length--;
+    }
+    if (length < BYTES_MIN || length > BYTES_MAX) {
+      throw new SealException(
+          "a passphrase must have %d to %d characters".formatted(BYTES_MIN, BYTES_MAX));
+    }
+    text = new String(bytes, 0, length, StandardCharsets.ISO_8859_1).toCharArray();
+  }
+
+  /// Begins a sealed backup. Closing the result marks it as complete, and closes `out`.
+  public OutputStream seal(OutputStream out, SecureRandom random) throws IOException {
+    byte[] salt = new byte[SALT_BYTES];
+    random.nextBytes(salt);
+    byte[] derived = derive(salt);
+    out.write(MAGIC);
+    out.write(FORMAT);
+    out.write(salt);
+    out.write(check(derived));
+    return new SealedOutputStream(out, sealer(derived, random), Sealer.Kind.BACKUP);
+  }
+
+  /// Opens a sealed backup; see [SealedInputStream].
+  ///
+  /// @throws SealException if it is no backup, has a newer format, or needs another passphrase
+  public InputStream open(InputStream in) throws IOException {
+    if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
+      throw new SealException("this is not a backup of a Skein swarm");
+    }
+    int format = in.read();
+    byte[] salt = in.readNBytes(SALT_BYTES);
+    byte[] check = in.readNBytes(CHECK_BYTES);
+    if (check.length < CHECK_BYTES) {
+      throw new SealException("the backup is truncated");
+    }
+    if (format != FORMAT) {
+      throw new SealException(
+          "the backup has format %d, this program knows format %d: update skein on this node"
+              .formatted(format, FORMAT));
+    }
+    byte[] derived = derive(salt);
+    if (!MessageDigest.isEqual(check, check(derived))) {
+      throw new SealException("the passphrase is wrong, or the backup's first bytes are damaged");
+    }
+    try {
+      return new SealedInputStream(in, sealer(derived, new SecureRandom()), Sealer.Kind.BACKUP);
+    } catch (SealException e) {
+      throw new SealException("the backup is truncated or was altered", e);
+    }
+  }
+
+  /// On a thread of its own: a virtual thread that computes this long keeps others from running,
+  /// heartbeats among them.
+  private byte[] derive(byte[] salt) {
+    PBEKeySpec spec =
+        new PBEKeySpec(text, salt, ITERATIONS, (Keyring.KEY_BYTES + CHECK_BYTES) * Byte.SIZE);
+    return CompletableFuture.supplyAsync(
+            () -> pbkdf2(spec), Thread.ofPlatform().daemon().name("passphrase")::start)
+        .join();
+  }
+
+  /// One at a time, so that many requests take one processor at most.
+  private static synchronized byte[] pbkdf2(PBEKeySpec spec) {
+    try {
+      return SecretKeyFactory.getInstance("PBKDF2WithHmacSHA512").generateSecret(spec).getEncoded();
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("PBKDF2 is not usable on this JVM", e);
+    }
+  }
+
+  private static byte[] check(byte[] derived) {
+    return Arrays.copyOfRange(derived, Keyring.KEY_BYTES, derived.length);
+  }
+
+  private static Sealer sealer(byte[] derived, SecureRandom random) {
+    return new Sealer(Keyring.of(1, Map.of(1, Arrays.copyOf(derived, Keyring.KEY_BYTES))), random);
+  }
+}

@@ -132,7 +132,7 @@ final class ExerciseCommands {
               var now = context.now().toEpochMilli();
               attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
               BackgroundProctor.start(lab, attempt.directory());
-              show(context, exercise, victim);
+              show(context, exercise, victim, Scene.backup(lab));
               return ExitCode.SUCCESS;
             });
   }
@@ -146,12 +146,12 @@ final class ExerciseCommands {
     }
   }
 
-  private static void show(CommandContext context, Exercise exercise, String victim) {
+  private static void show(CommandContext context, Exercise exercise, String victim, Path backup) {
     var out = context.out();
     out.println();
     out.println(exercise.title());
     out.println();
-    out.println(exercise.goal().replace("$VICTIM", victim));
+    out.println(exercise.goal().replace("$VICTIM", victim).replace("$BACKUP", backup.toString()));
     out.println();
     out.println("Customers use the service \"%s\" on port %d.".formatted(Scene.SHOP, Scene.PORT));
     out.println();

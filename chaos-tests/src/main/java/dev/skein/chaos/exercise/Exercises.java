@@ -23,6 +23,7 @@ public final class Exercises {
       List.of(
           "leader-dies",
           "lost-quorum",
+          "lost-cluster",
           "one-way-partition",
           "disk-full",
           "slow-disk",
@@ -118,12 +119,17 @@ public final class Exercises {
       step.fields("wait", "jitter");
       return pause(step, "wait");
     }
-    requireVictim(step, victim);
     if (step.has("destroy")) {
       step.fields("destroy");
-      step.get("destroy").choice(Map.of("other_managers", true));
+      if (step.get("destroy")
+          .choice(Map.of("other_managers", false, "cluster", true))
+          .orElse(false)) {
+        return Scene::destroyCluster;
+      }
+      requireVictim(step, victim);
       return Scene::destroyOtherManagers;
     }
+    requireVictim(step, victim);
     var fields = step.fields("fault", "options", "for", "jitter");
     step.require("fault");
     if (step.has("jitter")) {

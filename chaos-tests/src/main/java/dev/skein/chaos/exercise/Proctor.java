@@ -66,7 +66,7 @@ public final class Proctor {
   public void run() throws IOException, InterruptedException {
     var begin = nanoTime.getAsLong();
     orders.create();
-    orders.start();
+    orders.start(scene.ordering());
     @Nullable Thread strike = null;
     try (orders;
         var mesh = MeshProbe.start(lab, Scene.PORT, CALL_PAUSE, nanoTime)) {

@@ -8,12 +8,16 @@ import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
+import dev.skein.cli.client.BackupFile;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
+import dev.skein.node.TaskLeftovers;
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,6 +26,8 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /// An exercise's view of the cluster: the customers' service, the affected node, the faults in
@@ -37,6 +43,7 @@ public final class Scene {
   /// The command of the working shop.
   static final List<String> RELEASE = List.of("skein", "whoami");
 
+  private static final String PASSPHRASE = "only an exercise";
   private static final Duration FAULT_MAX = Duration.ofMinutes(60);
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
@@ -45,6 +52,7 @@ public final class Scene {
   private final LongSupplier acknowledged;
   private final List<Injection> injections = new ArrayList<>();
   private final CountDownLatch over = new CountDownLatch(1);
+  private final Lock ordering = new ReentrantLock();
   private String victim;
 
   /// @param victim the affected node; empty if not known yet
@@ -128,16 +136,50 @@ public final class Scene {
   void destroyOtherManagers() throws IOException {
     var left = lab.managers().size();
     for (var manager : lab.managers().stream().filter(each -> !each.equals(node())).toList()) {
-      inject(Catalogue.find("crash").orElseThrow(), manager, Map.of());
-      try (var entries = Files.newDirectoryStream(manager.data())) {
-        for (var entry : entries) {
-          FileTree.delete(entry);
-        }
-      }
+      destroy(manager);
       if (--left == lab.managers().size() / 2 + 1) {
         // After a write by a bare majority, the survivor has every acknowledged write.
         var before = acknowledged.getAsLong();
         lab.await("a write is acknowledged", PATIENCE, () -> acknowledged.getAsLong() > before);
+      }
+    }
+  }
+
+  /// Backs the cluster up to [#backup], then replaces every node by an empty one. Customers write
+  /// nothing in between, so a
+  /// restore loses no order.
+  void destroyCluster() throws IOException {
+    var leader = lab.leader(PATIENCE);
+    ordering.lock();
+    try (var client = leader.client(BackupFile.TIMEOUT_SECONDS)) {
+      var _ = new BackupFile(backup(lab)).save(client, PASSPHRASE.getBytes(StandardCharsets.UTF_8));
+      for (var node : lab.nodes()) {
+        destroy(node);
+      }
+    } finally {
+      ordering.unlock();
+    }
+    for (var _ : lab.nodes()) {
+      undoLast();
+    }
+  }
+
+  /// The file that an exercise backs the cluster up to.
+  public static Path backup(Lab lab) {
+    return lab.directory().resolve("exercise.backup");
+  }
+
+  /// The lock that customers hold while they write. Any thread may use it.
+  Lock ordering() {
+    return ordering;
+  }
+
+  private void destroy(LabNode node) throws IOException {
+    inject(Catalogue.find("crash").orElseThrow(), node, Map.of());
+    TaskLeftovers.remove(node.data());
+    try (var entries = Files.newDirectoryStream(node.data())) {
+      for (var entry : entries) {
+        FileTree.delete(entry);
       }
     }
   }

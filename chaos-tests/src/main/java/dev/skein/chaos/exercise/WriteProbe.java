@@ -9,6 +9,7 @@ import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
@@ -27,7 +28,6 @@ final class WriteProbe implements AutoCloseable {
 
   private final Lab lab;
   private final LongSupplier nanoTime;
-  private final Thread thread = Thread.ofPlatform().daemon().name("orders").unstarted(this::run);
   private volatile boolean stopped;
   private final OrderBook book = new OrderBook();
   private final AtomicLong attempts = new AtomicLong();
@@ -45,21 +45,27 @@ final class WriteProbe implements AutoCloseable {
     lab.create(ProcessService.counter(OBJECT, 0));
   }
 
-  void start() {
+  /// @param ordering held during each write
+  void start(Lock ordering) {
     lastNanos = nanoTime.getAsLong();
-    thread.start();
+    Thread.ofPlatform().daemon().name("orders").start(() -> run(ordering));
   }
 
-  private void run() {
+  private void run(Lock ordering) {
     var number = 0;
     while (!stopped && number < OrderBook.NUMBERS_MAX) {
       attempts.incrementAndGet();
       number++;
-      if (write(number)) {
-        var now = nanoTime.getAsLong();
-        longestGapNanos = Math.max(longestGapNanos, now - lastNanos);
-        lastNanos = now;
-        book.acknowledged(number);
+      ordering.lock();
+      try {
+        if (write(number)) {
+          var now = nanoTime.getAsLong();
+          longestGapNanos = Math.max(longestGapNanos, now - lastNanos);
+          lastNanos = now;
+          book.acknowledged(number);
+        }
+      } finally {
+        ordering.unlock();
       }
       LockSupport.parkNanos(PAUSE.toNanos());
     }
@@ -137,6 +143,5 @@ final class WriteProbe implements AutoCloseable {
   @Override
   public void close() {
     stopped = true;
-    LockSupport.unpark(thread);
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.chaos.cluster.TestNode;
 import dev.skein.chaos.cluster.Writers;
 import dev.skein.model.Features;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -33,7 +34,7 @@ final class UpgradeStoryTest {
 
   /// A command that needs the newest feature level.
   private static final String[] NEWEST =
-      "service create -d --name newest --replicas 0 -p target=80,policy=local --process sleep 1d"
+      "swarm update --backup-schedule @yearly --backup-dir /nonexistent --backup-secret newest"
           .split(" ");
 
   private static int foundedAt;
@@ -77,6 +78,9 @@ final class UpgradeStoryTest {
   @Order(3)
   void aNewFeatureIsRefusedUntilAllManagersHaveIt() throws Exception {
     roll(current, first);
+    var passphrase =
+        Files.writeString(first.directory().resolve("passphrase"), "correct horse battery");
+    first.cli().ok("secret", "create", "newest", passphrase.toString());
     if (foundedAt < Features.PROGRAM) {
       for (var leader : List.of(last, first)) {
         first.cli().ok("node", "lead", leader.name());
@@ -99,7 +103,7 @@ final class UpgradeStoryTest {
     assertThat(last.logTail()).contains("update skein on this node").doesNotContain("rm -r");
     restart(last, current);
     CLUSTER.awaitReady(4, 3);
-    assertThat(last.cli().ok("service", "ls", "--format", "{{.Name}}")).contains("newest");
+    assertThat(last.cli().ok("info")).contains("@yearly");
   }
 
   /// Replaces daemons one by one under load. No write may be lost and no task replaced.

@@ -3,6 +3,7 @@ package dev.skein.manager.backup;
 import dev.skein.manager.cron.CronException;
 import dev.skein.manager.cron.CronSchedule;
 import dev.skein.manager.plan.NodeNames;
+import dev.skein.manager.plan.Wait;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConfig;
@@ -51,7 +52,7 @@ record ScheduledBackup(
     var last = status.getError().isEmpty() ? status.getLastSuccessAt() : status.getLastFailureAt();
     return !now.isBefore(Times.instant(status.getNextAt()))
         || !status.getRootDigest().equals(cluster.getRootCa().getDigest())
-        || Times.instant(last).isAfter(now.plus(RETRY));
+        || Wait.isImpossible(Times.instant(last), now);
   }
 
   /// Blocks until the result is recorded, or this manager has lost its quorum.

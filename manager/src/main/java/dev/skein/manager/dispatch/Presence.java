@@ -1,6 +1,5 @@
 package dev.skein.manager.dispatch;
 
-import dev.skein.manager.plan.Wait;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
@@ -75,23 +74,20 @@ final class Presence {
     this.featureLevel = Features.level(state.cluster());
     var usual = standstill ? timing.standstill() : timing.takeover();
     for (var node : state.nodes().values()) {
-      var rejoin = timeToRejoin(state.cluster(), node, now);
+      var rejoin = timeToRejoin(state.cluster(), node);
       expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
     }
   }
 
-  /// The time left for a node that has not reported since the swarm was restored; zero for other
-  /// nodes.
-  private static Duration timeToRejoin(@Nullable Cluster cluster, Node node, Instant now) {
-    var since = node.getStatus().getSince();
-    if (cluster == null
-        || !cluster.hasRestoration()
-        || !since.equals(cluster.getRestoration().getRestoredAt())) {
-      return Duration.ZERO;
-    }
-    var wait =
-        new Wait(Times.instant(since), Times.duration(cluster.getRestoration().getRejoinWithin()));
-    return Duration.between(now, wait.end(now));
+  /// The time that each leader gives a node which has not reported since the swarm was restored;
+  // zero
+  /// for other nodes.
+  private static Duration timeToRejoin(@Nullable Cluster cluster, Node node) {
+    return cluster != null
+            && cluster.hasRestoration()
+            && node.getStatus().getSince().equals(cluster.getRestoration().getRestoredAt())
+        ? Times.duration(cluster.getRestoration().getRejoinWithin())
+        : Duration.ZERO;
   }
 
   /// Applies a changed heartbeat period.

@@ -17,6 +17,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.Features;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Assignments;
@@ -37,6 +39,7 @@ import io.grpc.Status;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -200,6 +203,27 @@ final class DispatcherCoreTest {
 
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
     assertThat(world.stateOf("n2")).isEqualTo(NODE_STATE_DOWN);
+  }
+
+  @Test
+  void afterARestoreItsNodesGetTheTimeToRejoin() {
+    var at = Times.timestamp(DispatchWorld.START.minusSeconds(1));
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    cluster.getRestorationBuilder().setRestoredAt(at).getRejoinWithinBuilder().setSeconds(60);
+    world.change(ChangeSets.update(cluster.build()).toBuilder());
+    var awaited = world.nodeOf("n1").toBuilder();
+    awaited.getStatusBuilder().setSince(at);
+    world.change(ChangeSets.update(awaited.build()).toBuilder());
+    world.newLeader();
+
+    world.pass(Duration.ofSeconds(59));
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_UNKNOWN);
+    assertThat(world.stateOf("n2")).isEqualTo(NODE_STATE_DOWN);
+
+    world.pass(Duration.ofSeconds(2));
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
   }
 
   @Test

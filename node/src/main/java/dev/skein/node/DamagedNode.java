@@ -37,7 +37,7 @@ final class DamagedNode {
     if (record == null || manager) {
       text.append("\n- If no other manager is left: restore ")
           .append(files.root())
-          .append(" from a backup");
+          .append(" from a backup, or run \"skein swarm restore\" on an empty node");
       if (damage instanceof RaftStorageException storage && isOfLog(storage)) {
         text.append(", or go on with what is left of the swarm's state:\n")
             .append("    skein daemon --force-new-cluster");

@@ -213,8 +213,7 @@ final class LocalManager {
   }
 
   /// A restored swarm is another Raft group. Otherwise surviving managers could overwrite the log
-  // of
-  /// a new one at a former address.
+  /// of a new one at a former address.
   private RaftConfig raftConfig(List<RaftMember> bootstrap) {
     var restored = record.get().getRestoreIndex();
     return new RaftConfig(

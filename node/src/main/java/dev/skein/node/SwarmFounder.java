@@ -159,7 +159,7 @@ final class SwarmFounder {
   }
 
   /// All or nothing: after a crash, the next daemon deletes what an incomplete record has beside
-  // it.
+  /// it.
   private Member establish(NodeRecord record, Identity identity, FirstStart start)
       throws Exception {
     var founded = members.apply(record, identity);

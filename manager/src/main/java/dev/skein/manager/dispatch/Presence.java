@@ -80,8 +80,7 @@ final class Presence {
   }
 
   /// The time that each leader gives a node which has not reported since the swarm was restored;
-  // zero
-  /// for other nodes.
+  /// zero for other nodes.
   private static Duration timeToRejoin(@Nullable Cluster cluster, Node node) {
     return cluster != null
             && cluster.hasRestoration()

@@ -1,11 +1,13 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.TaskSpec;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +42,14 @@ public final class Networks {
   public static final List<Network> LOCAL =
       List.of(local(BRIDGE, BRIDGE), local(HOST, HOST), local(NONE, "null"));
 
+  /// Room for the managers' answers to one node's one-off containers, each with its request: the
+  /// node's object must fit into the log.
+  public static final int CONTAINER_BYTES_PER_NODE = 64 << 10;
+
+  /// What an answer with two addresses adds to its request, at most.
+  private static final int ANSWER_BYTES = 112;
+
+  private static final int SHORT_ID_CHARS = 12;
   private static final Pattern NAME = Pattern.compile("[\\w*][\\w.-]{0,252}");
 
   private Networks() {}
@@ -101,5 +111,16 @@ public final class Networks {
   /// Whether a member of a network may have this name or alias.
   public static boolean isName(String name) {
     return NAME.matcher(name).matches();
+  }
+
+  /// The default hostname of a task or container, by which its networks know it too.
+  public static String shortId(String id) {
+    return id.substring(0, Math.min(id.length(), SHORT_ID_CHARS)).toLowerCase(Locale.ROOT);
+  }
+
+  /// Whether the managers have room to answer all these requests of one node.
+  public static boolean canAnswer(List<ContainerNetwork> requests) {
+    return requests.stream().mapToLong(each -> each.getSerializedSize() + ANSWER_BYTES).sum()
+        < CONTAINER_BYTES_PER_NODE;
   }
 }

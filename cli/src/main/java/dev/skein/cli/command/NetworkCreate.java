@@ -8,6 +8,8 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.KeyValue;
+import dev.skein.model.Cidr;
+import dev.skein.model.NumericAddress;
 import java.io.IOException;
 
 /// `skein network create`
@@ -20,10 +22,7 @@ final class NetworkCreate {
             "Create an overlay network. Services in it reach each other by name, on any node.")
         .flags(
             Flag.string("driver", 'd', "string", "Driver of the network").byDefault("overlay"),
-            Flag.list(
-                "subnet",
-                "cidr",
-                "Subnet, one for each IP version; by default from the swarm's pool"),
+            Flag.list("subnet", "cidr", "Subnet, or several; by default from the swarm's pool"),
             Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
             Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
             Flag.list("aux-address", "list", "Address that no task gets (NAME=IP)")
@@ -84,11 +83,16 @@ final class NetworkCreate {
     return subnets;
   }
 
-  /// The subnet of the same IP version; the daemon checks that it contains the address.
+  /// The subnet that contains an address or a range.
   private static JsonObject subnetOf(JsonArray subnets, String address) {
+    var first = NumericAddress.parse(address.split("/", 2)[0]);
     for (JsonElement subnet : subnets) {
-      if (Json.text(subnet, "Subnet").contains(":") == address.contains(":")) {
-        return subnet.getAsJsonObject();
+      try {
+        if (first.filter(Cidr.parse(Json.text(subnet, "Subnet"))::contains).isPresent()) {
+          return subnet.getAsJsonObject();
+        }
+      } catch (IllegalArgumentException e) {
+        throw new UsageException(String.valueOf(e.getMessage()));
       }
     }
     throw new UsageException("no matching subnet for " + address + ": name one with --subnet");

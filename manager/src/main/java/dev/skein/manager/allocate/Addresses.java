@@ -8,11 +8,15 @@ import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /// Finds free addresses in networks. The state says which are taken. Lives for one planning call.
 final class Addresses {
@@ -54,8 +58,8 @@ final class Addresses {
             "network %s was removed: update the service with --network-rm".formatted(id));
       }
       var attachment = NetworkAttachment.newBuilder().setNetworkId(id);
-      for (var subnet : network.getSubnetsList()) {
-        attachment.addAddresses(free(network, subnets.computeIfAbsent(subnet, Subnet::new)));
+      for (var family : families(network)) {
+        attachment.addAddresses(free(network, family));
       }
       attachments.add(attachment.build());
     }
@@ -67,7 +71,44 @@ final class Addresses {
     return attachments;
   }
 
-  private String free(Network network, Subnet subnet) throws Unavailable {
+  /// A network's IPv4 subnets, and then its IPv6 subnets if it has any.
+  private Collection<List<Subnet>> families(Network network) {
+    var families = new LinkedHashMap<Boolean, List<Subnet>>();
+    for (var config : network.getSubnetsList()) {
+      var subnet = subnets.computeIfAbsent(config, Subnet::new);
+      families.computeIfAbsent(subnet.cidr().isIpv4(), _ -> new ArrayList<>()).add(subnet);
+    }
+    return families.values();
+  }
+
+  /// How many more members the network has room for, but no more than `enough`.
+  long countFree(Network network, long enough) {
+    var count = enough;
+    for (var family : families(network)) {
+      count =
+          family.stream()
+              .flatMap(subnet -> IntStream.range(0, subnet.size()).mapToObj(subnet::address))
+              .filter(address -> address != null && isFree(Claims.in(network.getId(), address)))
+              .limit(count)
+              .count();
+    }
+    return count;
+  }
+
+  private String free(Network network, List<Subnet> family) throws Unavailable {
+    for (var subnet : family) {
+      var address = free(network, subnet);
+      if (address != null) {
+        return address;
+      }
+    }
+    var ranges = String.join(", ", family.stream().map(Subnet::toString).toList());
+    throw new Unavailable(
+        "network %s has no free address in %s: run fewer tasks in it, or use a larger subnet"
+            .formatted(network.getSpec().getName(), ranges));
+  }
+
+  private @Nullable String free(Network network, Subnet subnet) {
     var range = new Range(network.getId(), subnet.config().getSubnet());
     int start = cursors.getOrDefault(range, 0);
     for (var step = 0; step < subnet.size(); step++) {
@@ -78,9 +119,7 @@ final class Addresses {
         return address;
       }
     }
-    throw new Unavailable(
-        "network %s has no free address in %s: run fewer tasks in it, or use a larger subnet"
-            .formatted(network.getSpec().getName(), subnet));
+    return null;
   }
 
   boolean isFree(String claim) {

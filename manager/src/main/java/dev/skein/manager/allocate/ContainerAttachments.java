@@ -6,22 +6,31 @@ import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /// Answers the one-off containers of a node that ask to join networks.
-
 final class ContainerAttachments {
   private static final int NAMES_MAX = 16;
 
-  /// Room for the answers to one node, whose object must fit into the log whatever it asks.
-  private static final int BYTES_PER_NODE = 64 << 10;
+  private final Node node;
+  private final ClusterState state;
+  private final Addresses addresses;
 
-  private ContainerAttachments() {}
+  /// How many more addresses the node may take, by network.
+  private final Map<String, Long> shares = new HashMap<>();
+
+  private ContainerAttachments(Node node, ClusterState state, Addresses addresses) {
+    this.node = node;
+    this.state = state;
+    this.addresses = addresses;
+  }
 
   /// One answer for each request of the node, while there is room. Earlier answers stay as they
   /// are.
@@ -34,30 +43,32 @@ final class ContainerAttachments {
       // New requests wait for the next round: they may need what this one frees.
       return kept;
     }
+    var round = new ContainerAttachments(node, state, addresses);
     var answers = new ArrayList<ContainerAttachment>();
     var bytes = kept.stream().mapToInt(ContainerAttachment::getSerializedSize).sum();
     for (var request : requests) {
       var answer = earlier.get(request);
       if (answer != null) {
         answers.add(answer);
-      } else if (bytes + request.getSerializedSize() < BYTES_PER_NODE) {
-        answers.add(answer(request, node, state, addresses));
+      } else if (bytes + request.getSerializedSize() < Networks.CONTAINER_BYTES_PER_NODE) {
+        answers.add(round.answer(request));
         bytes += answers.getLast().getSerializedSize();
       }
     }
     return answers;
   }
 
-  private static ContainerAttachment answer(
-      ContainerNetwork request, Node node, ClusterState state, Addresses addresses) {
+  private ContainerAttachment answer(ContainerNetwork request) {
     var answer = ContainerAttachment.newBuilder().setRequest(request);
     try {
-      var id = network(request, node, state).getId();
+      var network = network(request);
+      var id = network.getId();
       var claim = Claims.in(id, request.getContainerId());
       if (!addresses.isFree(claim)) {
         throw new Addresses.Unavailable(
             "the container is already in network " + request.getTarget());
       }
+      takeShare(network);
       answer.setAttachment(addresses.take(List.of(id)).getFirst());
       addresses.claim(claim);
     } catch (Addresses.Unavailable unavailable) {
@@ -66,8 +77,31 @@ final class ContainerAttachments {
     return answer.build();
   }
 
-  private static Network network(ContainerNetwork request, Node node, ClusterState state)
-      throws Addresses.Unavailable {
+  /// A worker gets an address only while it has fewer than remain free, so it can't use them up.
+  /// A manager could do that with a service anyway.
+  private void takeShare(Network network) throws Addresses.Unavailable {
+    if (node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER) {
+      return;
+    }
+    long share = shares.computeIfAbsent(network.getId(), _ -> share(network));
+    if (share <= 0) {
+      throw new Addresses.Unavailable(
+          "network %s has too few free addresses: a worker's one-off containers get at most half of them; use a larger subnet"
+              .formatted(network.getSpec().getName()));
+    }
+    shares.put(network.getId(), share - 1);
+  }
+
+  private long share(Network network) {
+    var held =
+        node.getContainerAttachmentsList().stream()
+            .filter(each -> each.getAttachment().getNetworkId().equals(network.getId()))
+            .count();
+    var enough = 2 * node.getDescription().getContainerNetworksCount();
+    return Math.ceilDiv(addresses.countFree(network, enough) - held, 2);
+  }
+
+  private Network network(ContainerNetwork request) throws Addresses.Unavailable {
     if (request.getNamesCount() > NAMES_MAX
         || !request.getNamesList().stream().allMatch(Networks::isName)) {
       throw new Addresses.Unavailable(

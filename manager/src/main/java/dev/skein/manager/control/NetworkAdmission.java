@@ -11,8 +11,10 @@ import dev.skein.manager.network.Subnet;
 import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.NodeNames;
 import dev.skein.model.Cidr;
+import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
@@ -162,34 +164,34 @@ final class NetworkAdmission {
 
   private static void addSubnets(ClusterState state, NetworkSpec spec, Network.Builder network)
       throws Rejection {
-    Subnet ipv4 = null;
-    Subnet ipv6 = null;
+    var ipv4 = new ArrayList<Subnet>();
+    var ipv6 = new ArrayList<Subnet>();
     for (var config : spec.getIpam().getConfigList()) {
       if (config.equals(IpamConfig.getDefaultInstance())) {
         continue;
       }
       var subnet = subnet(config);
-      if (subnet.cidr().isIpv4() && ipv4 == null) {
-        ipv4 = subnet;
-      } else if (!subnet.cidr().isIpv4() && ipv6 == null) {
-        ipv6 = subnet;
-      } else {
-        throw invalid(
-            "subnet %s is one too many: a network has one IPv4 and one IPv6 subnet",
-            config.getSubnet());
+      var family = subnet.cidr().isIpv4() ? ipv4 : ipv6;
+      if (family.stream().map(Subnet::cidr).anyMatch(subnet.cidr()::overlaps)) {
+        throw invalid("subnet %s overlaps another subnet of the network", config.getSubnet());
       }
+      if (!family.isEmpty() && Features.level(state.cluster()) < Feature.FEATURE_OPERATIONS_VALUE) {
+        throw precondition(
+            "subnet %s is one too many until all managers are updated", config.getSubnet());
+      }
+      family.add(subnet);
       network.getSpecBuilder().getIpamBuilder().addConfig(subnet.config());
     }
-    network.addSubnets((ipv4 != null ? ipv4 : subnet(fromPool(state))).config());
-    if (ipv6 == null && spec.getEnableIpv6()) {
+    if (ipv4.isEmpty()) {
+      ipv4.add(subnet(fromPool(state)));
+    }
+    if (ipv6.isEmpty() && spec.getEnableIpv6()) {
       // A unique local range (RFC 4193).
-      ipv6 =
-          subnet(
-              "fd53:4b4e:%x:%x::/64".formatted(network.getVni() >> 16, network.getVni() & 0xFFFF));
+      var vni = network.getVni();
+      ipv6.add(subnet("fd53:4b4e:%x:%x::/64".formatted(vni >> 16, vni & 0xFFFF)));
     }
-    if (ipv6 != null) {
-      network.addSubnets(ipv6.config()).getSpecBuilder().setEnableIpv6(true);
-    }
+    Stream.concat(ipv4.stream(), ipv6.stream()).forEach(each -> network.addSubnets(each.config()));
+    network.getSpecBuilder().setEnableIpv6(!ipv6.isEmpty());
   }
 
   private static Subnet subnet(String cidr) throws Rejection {

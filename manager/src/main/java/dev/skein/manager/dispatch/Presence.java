@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.network.PeerClaims;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
@@ -289,12 +290,12 @@ final class Presence {
         id -> {
           var entry = entries.get(id);
           var node = state.node(id);
-          return entry == null || node == null ? null : wanted(entry, node, now);
+          return entry == null || node == null ? null : wanted(state, entry, node, now);
         });
   }
 
   /// The node as it should be; null when the log already has it so.
-  private @Nullable Node wanted(Entry entry, Node node, Instant now) {
+  private @Nullable Node wanted(ClusterState state, Entry entry, Node node, Instant now) {
     var status = node.getStatus();
     if (entry.judged
         && (status.getState() != entry.state || !status.getMessage().equals(entry.message))) {
@@ -320,7 +321,7 @@ final class Presence {
     if (entry.judged && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();
     }
-    var built = wanted.build();
+    var built = PeerClaims.admitted(state, node, wanted.build(), now);
     return built.equals(node) ? null : built;
   }
 

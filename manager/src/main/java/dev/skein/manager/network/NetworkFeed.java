@@ -59,7 +59,7 @@ public final class NetworkFeed {
   /// Starts over from a state, without subscribers.
   public void reset(ClusterState from) {
     state = from;
-    peers = NetworkMembers.peers(state);
+    peers = PeerClaims.peers(state);
     Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
     state.services().keys().forEach(this::refreshService);
     new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
@@ -161,7 +161,7 @@ public final class NetworkFeed {
 
   private void refreshPeers() {
     var before = peers;
-    peers = NetworkMembers.peers(state);
+    peers = PeerClaims.peers(state);
     for (var id : differences(before, peers)) {
       subscribers.keySet().forEach(nodeId -> tellPeer(nodeId, id));
     }

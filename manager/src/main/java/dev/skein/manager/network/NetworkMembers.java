@@ -5,7 +5,6 @@ import dev.skein.manager.plan.Slot;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.template.TaskTemplates;
 import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkAttachment;
@@ -18,15 +17,10 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Describes services, tasks, containers and nodes as members of networks. Pure functions of the
@@ -129,41 +123,6 @@ public final class NetworkMembers {
     members.put(new MemberKey(attachment.getNetworkId(), endpoint.getId()), endpoint.build());
   }
 
-  /// The nodes that take part in overlay networks, by id. WireGuard gives an address to the last
-  /// key that names it, and nodes report both themselves. So a node's key is left out while another
-  /// node that is not down has the same address or key: its successor, or an impostor.
-  static Map<String, NetworkPeer> peers(ClusterState state) {
-    var peers = new TreeMap<String, NetworkPeer>();
-    var claimants = new HashMap<Object, Set<String>>();
-    for (var node : state.nodes().values()) {
-      var peer = peer(node);
-      if (peer != null) {
-        peers.put(node.getId(), peer);
-        if (!Lineage.isDown(node)) {
-          claims(peer)
-              .forEach(
-                  claim ->
-                      claimants.computeIfAbsent(claim, _ -> new HashSet<>()).add(node.getId()));
-        }
-      }
-    }
-    peers.replaceAll(
-        (id, peer) ->
-            claims(peer)
-                    .flatMap(claim -> claimants.getOrDefault(claim, Set.of()).stream())
-                    .allMatch(id::equals)
-                ? peer
-                : peer.toBuilder().clearWireguardKey().build());
-    return peers;
-  }
-
-  private static Stream<Object> claims(NetworkPeer peer) {
-    return peer.getWireguardKey().isEmpty()
-        ? Stream.empty()
-        : Stream.concat(
-            Stream.of(peer.getWireguardKey()), NumericAddress.parse(peer.getAddr()).stream());
-  }
-
   /// Null if the node takes no part in overlay networks.
   static @Nullable NetworkPeer peer(@Nullable Node node) {
     if (node == null || Networks.lack(node.getDescription(), Networks.OVERLAY_CAPABILITY) != null) {
@@ -178,7 +137,7 @@ public final class NetworkMembers {
         .build();
   }
 
-  private static String dataPathAddr(Node node) {
+  static String dataPathAddr(Node node) {
     var own = node.getDescription().getDataPathAddr();
     return own.isEmpty() ? node.getStatus().getAddr() : own;
   }

@@ -11,6 +11,7 @@ import dev.skein.model.Networks;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ContainerAttachment;
+import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.EndpointMode;
@@ -29,6 +30,7 @@ import dev.skein.state.Kinds;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -289,6 +291,57 @@ class NetworkTest {
     assertThatThrownBy(() -> remove("open")).hasMessageContaining("a container on node n1");
     assertThat(ask("n1")).isEmpty();
     remove("open");
+  }
+
+  @Test
+  void aWorkersContainersLeaveHalfOfTheFreeAddresses() throws Rejection {
+    network(spec("open", "10.1.0.0/28").setAttachable(true));
+    for (var count : List.of(3, 20, 40)) {
+      assertThat(ask(containers(count)))
+          .filteredOn(ContainerAttachment::hasAttachment)
+          .hasSize(Math.min(count, 7));
+    }
+    assertThat(ask(containers(40)).getLast().getRefusal()).contains("at most half");
+    service(replicated("web", 5), "open");
+    assertThat(addresses("web")).hasSize(5);
+  }
+
+  @Test
+  void allThatANodeMayAskIsAnswered() throws Rejection {
+    network(spec("open", "10.1.0.0/16").setAttachable(true).setEnableIpv6(true));
+    var count = 1;
+    while (Networks.canAnswer(containers(count + 1))) {
+      count++;
+    }
+    assertThat(ask(containers(count))).hasSize(count).allMatch(ContainerAttachment::hasAttachment);
+  }
+
+  @Test
+  void aSecondSubnetServesWhenTheFirstIsFull() throws Rejection {
+    network(spec("a", "10.1.0.0/30", "10.2.0.0/24"));
+    service(replicated("web", 1), "a");
+    assertThat(virtualIps("web")).containsExactly("10.1.0.2/30");
+    assertThat(addresses("web")).containsExactly("10.2.0.2/24");
+    assertThatThrownBy(() -> network(spec("b", "10.1.0.0/16", "10.1.2.0/24")))
+        .hasMessageContaining("overlaps");
+  }
+
+  private static List<ContainerNetwork> containers(int count) {
+    var request = ContainerNetwork.newBuilder().setTarget("open");
+    return IntStream.range(0, count)
+        .mapToObj(i -> request.setContainerId("%064x".formatted(i)).build())
+        .toList();
+  }
+
+  private List<ContainerAttachment> ask(List<ContainerNetwork> requests) {
+    world.node(
+        "n1",
+        node ->
+            node.setDescription(
+                node.getDescription().toBuilder()
+                    .clearContainerNetworks()
+                    .addAllContainerNetworks(requests)));
+    return Objects.requireNonNull(world.settle().state().node("n1")).getContainerAttachmentsList();
   }
 
   private List<ContainerAttachment> ask(String nodeId, String... networks) {

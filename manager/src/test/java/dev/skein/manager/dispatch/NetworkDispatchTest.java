@@ -109,21 +109,30 @@ class NetworkDispatchTest {
   }
 
   @Test
-  void anAddressHasAKeyOnlyWhileOneLiveNodeClaimsIt() {
-    claim("n2", "192.168.0.2");
+  void anAddressBelongsToTheLiveNodeThatHadItFirst() {
+    world.pass(Duration.ofSeconds(1), n1, n2, n3);
+    claim("n3", "192.168.0.3", "k3");
+    var other = claim("n2", "192.168.0.3", "k2");
+    assertThat(nodesWithKeys()).containsExactly("n3");
+    world.pass(Duration.ofMinutes(1), n1, other);
     assertThat(nodesWithKeys()).containsExactly("n2");
-    var successor = claim("n3", "192.168.0.2");
-    assertThat(nodesWithKeys()).isEmpty();
-    world.pass(Duration.ofMinutes(1), n1, successor);
+    claim("n3", "192.168.0.3", "k4");
     assertThat(nodesWithKeys()).containsExactly("n3");
   }
 
-  private long claim(String node, String address) {
+  @Test
+  void aNodeCannotReportTheKeyOfAnother() {
+    claim("n3", "192.168.0.3", "k3");
+    claim("n2", "192.168.0.2", "k3");
+    assertThat(nodesWithKeys()).containsExactly("n3");
+  }
+
+  private long claim(String node, String address, String key) {
     var hello = hello(node);
     hello
         .getDescriptionBuilder()
         .setDataPathAddr(address)
-        .setWireguardKey(ByteString.copyFromUtf8(node.repeat(16)));
+        .setWireguardKey(ByteString.copyFromUtf8(key.repeat(16)));
     return world.open(node, hello);
   }
 

@@ -257,6 +257,15 @@ public final class ContainerNetworks {
     }
   }
 
+  /// The managers would leave too many requests unanswered, and might drop those of others.
+  private synchronized void askMore(String id, List<ContainerNetwork> wanted) {
+    require(
+        Networks.canAnswer(Stream.concat(requests().stream(), wanted.stream()).distinct().toList()),
+        "this node's one-off containers have too many networks and aliases (the limit is %d KiB): use fewer, or another node"
+            .formatted(Networks.CONTAINER_BYTES_PER_NODE >> 10));
+    ask(id, wanted);
+  }
+
   /// The container's addresses in the wanted overlay networks. It keeps those that it has.
   private Map<String, NetworkAttachment> obtain(ContainerInfo container, NetworkSettings wanted)
       throws IOException, InterruptedException {
@@ -267,7 +276,10 @@ public final class ContainerNetworks {
         () ->
             requests.stream()
                 .allMatch(request -> held.contains(request) || answer(request).isEmpty()));
-    ask(container.getId(), Stream.concat(held.stream(), requests.stream()).distinct().toList());
+    if (!held.containsAll(requests)) {
+      askMore(
+          container.getId(), Stream.concat(held.stream(), requests.stream()).distinct().toList());
+    }
     await(() -> requests.stream().allMatch(request -> answer(request).isPresent()));
     var obtained = new LinkedHashMap<String, NetworkAttachment>();
     for (var request : requests) {

@@ -1,5 +1,6 @@
 package dev.skein.node;
 
+import dev.skein.overlay.EarlyNames;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.NodeDescriber;
@@ -24,6 +25,7 @@ final class LocalWorkers {
   private final String version;
   private final CompletableFuture<Path> socket = new CompletableFuture<>();
   private final NodeDescriber describer;
+  private final EarlyNames names = new EarlyNames();
 
   LocalWorkers(DaemonOptions options, DaemonFiles files, OpenFiles openFiles, String version) {
     this.options = options;
@@ -45,34 +47,42 @@ final class LocalWorkers {
     return describer.describe();
   }
 
+  /// Answers the running tasks' names until a worker is created.
+  EarlyNames names() {
+    return names;
+  }
+
   /// Creates a worker, not yet started, that takes over the tasks running here.
   WorkerNode create(NodeRecord record, ManagerConnector managers, AgentListener listener)
       throws IOException {
     // A node that listens only on a loopback address leaves the machine's other addresses to
     // others.
-    return new WorkerNode(
-        new WorkerConfig(
-            record.getNodeId(),
-            record.getNodeId(),
-            InetAddress.getByName(record.getAdvertiseHost()),
-            InetAddress.getByName(
-                record.getDataPathAddr().isEmpty()
-                    ? record.getAdvertiseHost()
-                    : record.getDataPathAddr()),
-            !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),
-            openFiles.mesh(),
-            files.worker(),
-            record.getManagersList(),
-            options.hostname(),
-            version,
-            options.labels(),
-            options.genericResources(),
-            options.programs(),
-            new DockerSocket(options.dockerSocket(), socket),
-            SystemClock.STEADY,
-            SystemClock.NANOS,
-            new SecureRandom()),
-        managers,
-        listener);
+    var worker =
+        new WorkerNode(
+            new WorkerConfig(
+                record.getNodeId(),
+                record.getNodeId(),
+                InetAddress.getByName(record.getAdvertiseHost()),
+                InetAddress.getByName(
+                    record.getDataPathAddr().isEmpty()
+                        ? record.getAdvertiseHost()
+                        : record.getDataPathAddr()),
+                !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),
+                openFiles.mesh(),
+                files.worker(),
+                record.getManagersList(),
+                options.hostname(),
+                version,
+                options.labels(),
+                options.genericResources(),
+                options.programs(),
+                new DockerSocket(options.dockerSocket(), socket),
+                SystemClock.STEADY,
+                SystemClock.NANOS,
+                new SecureRandom()),
+            managers,
+            listener);
+    names.close();
+    return worker;
   }
 }

@@ -95,6 +95,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     @Nullable NodeRecord record = null;
     try {
       record = files.readRecord().orElse(null);
+      if (record != null && !record.getIncomplete()) {
+        workers.names().serve(record.getNodeId());
+      }
       if (record == null) {
         files.forget();
       } else if (record.getIncomplete()) {
@@ -435,6 +438,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   }
 
   private void deactivate() {
+    workers.names().close();
     var present = member;
     member = null;
     state = LocalNodeState.LOCAL_NODE_STATE_INACTIVE;

@@ -20,7 +20,6 @@ import dev.skein.proto.v1.SandboxRecord;
 import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.net.Inet4Address;
-import java.net.InetAddress;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -93,13 +92,17 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   /// Removes all that a node of this machine has left. Its tasks and worker must have ended.
   public static void purge(String nodeId) throws IOException {
-    var anywhere = InetAddress.getLoopbackAddress();
-    var node = Underlay.of(nodeId, anywhere, anywhere, false);
+    var node = Underlay.of(nodeId);
     if (Files.exists(node.directory())) {
       var left = new Fabric(node, "", () -> NetworkTable.EMPTY);
       left.recover();
       left.remove();
     }
+  }
+
+  /// Answers names from the earlier daemon's table. [#start] does that too, but later.
+  public void serveNames() {
+    fabric.serveNames();
   }
 
   /// Removes the namespaces that no task has adopted, and starts to serve and repair the others.

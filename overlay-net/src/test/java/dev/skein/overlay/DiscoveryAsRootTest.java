@@ -16,6 +16,11 @@ import java.nio.file.Files;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.Type;
 
 /// Names, asked by `dig`, and virtual IPs.
 final class DiscoveryAsRootTest {
@@ -82,6 +87,19 @@ final class DiscoveryAsRootTest {
     assertThat(dig(open, "+tcp example.org")).containsExactly("203.0.113.7");
     assertThat(closed.run("dig", "@127.0.0.11", "example.org")).contains("SERVFAIL");
 
+    // A first server that is silent makes each query wait, but a burst is not refused.
+    hosts.wire.ip(List.of("address add 192.0.2.253/24 dev br0"));
+    hosts.wire.run("iptables", "-A", "INPUT", "-d", "192.0.2.253", "-j", "DROP");
+    Files.writeString(
+        host.place.resolverFile(), "nameserver 192.0.2.253\nnameserver " + Hosts.STRANGER);
+    var burst = hosts.flow(open, "127.0.0.11", 53);
+    var query =
+        Message.newQuery(Record.newRecord(Name.fromString("example.org."), Type.A, DClass.IN));
+    for (var i = 0; i < 100; i++) {
+      burst.write(ByteBuffer.wrap(query.toWire()));
+    }
+    assertThat(open.run("dig", "@127.0.0.11", "+time=20", "example.org")).doesNotContain("REFUSED");
+
     // Nothing answers at the node's address, so only the second server of --dns can.
     Files.writeString(host.place.resolverFile(), "nameserver " + host.address());
     var servers = List.of(host.address(), Hosts.STRANGER);
@@ -113,5 +131,52 @@ final class DiscoveryAsRootTest {
       assertThat(ask(flow)).isEqualTo(task);
       assertThat(dig(client, "tasks.web")).containsExactly("10.0.1." + (2 + i % 2));
     }
+  }
+
+  @Test
+  void aContainerHasItsShortIdButNoNameOfAServiceOrTaskInAnyNetwork() throws IOException {
+    hosts.network("open", "10.0.1.0/24");
+    hosts.network("own", "10.0.2.0/24");
+    hosts.service("own", "db", "10.0.2.9");
+    var host = hosts.host();
+    host.allocate("0123456789abcdef", "open", "10.0.1.66/24");
+    hosts.table("open").getEndpointsBuilder(0).clearServiceId().addNames("db").addNames("app");
+    var both =
+        List.of(
+            host.allocate("app", "open", "10.0.1.2/24"),
+            host.allocate("app", "own", "10.0.2.2/24"));
+    var app = hosts.serve(host.attach("app", Mode.OVERLAY, both), "app");
+
+    assertThat(dig(app, "db app 0123456789ab"))
+        .containsExactly("10.0.2.9", "10.0.1.2", "10.0.1.66");
+  }
+
+  @Test
+  void aLargeNetworkFitsIntoOneTransactionAndLeavesNoChain() throws IOException {
+    var client = clientOfTwoReplicas();
+    var table = hosts.table("net");
+    var small = table.build();
+    for (var i = 0; i < 3000; i++) {
+      var end = i / 256 + "." + i % 256;
+      table
+          .addEndpointsBuilder()
+          .setId("t" + i)
+          .setServiceId("s0")
+          .setReady(true)
+          .addAddresses("10.2." + end);
+      hosts.service("net", "s" + i, "10.3." + end);
+    }
+    hosts.publish();
+    assertThat(client.run("nft", "list", "ruleset"))
+        .contains("numgen inc mod 3000 map { 0 : 10.2.", " 2999 : 10.2.", "goto vip_10.3.11.183");
+
+    // Now each part of the next change fails, with more errors than a socket holds.
+    client.nft("flush ruleset");
+    table.clear().mergeFrom(small);
+    hosts.publish();
+    assertThat(get(client, "10.0.1.9")).startsWith("web");
+    table.clearServices();
+    hosts.publish();
+    assertThat(client.run("nft", "list", "ruleset")).doesNotContain("vip_");
   }
 }

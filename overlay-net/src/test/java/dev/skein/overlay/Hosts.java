@@ -10,6 +10,7 @@ import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkDelta;
+import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkService;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -56,6 +57,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
 
   Namespace wire;
   Path directory;
+  final List<NetworkPeer> otherPeers = new ArrayList<>();
   private final List<Host> hosts = new ArrayList<>();
   private final Map<String, NetworkDelta.Builder> networks = new TreeMap<>();
   private final Deque<AutoCloseable> cleanup = new ArrayDeque<>();
@@ -164,6 +166,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
   void publish() {
     var update = NetworkUpdate.newBuilder().setComplete(true).setDataPathPort(4789);
     networks.values().forEach(update::addNetworks);
+    update.addAllPeers(otherPeers);
     for (var host : hosts) {
       update
           .addPeersBuilder()
@@ -201,11 +204,16 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
 
     /// Starts as a daemon does that finds these tasks running.
     void start(String... running) throws IOException {
+      open(running);
+      networks.start();
+    }
+
+    /// Like [#start], but serves and repairs nothing yet.
+    void open(String... running) throws IOException {
       var ports =
           new HostTaskNetwork(InetAddress.getLoopbackAddress(), false, new Random(), _ -> false);
       networks = new NodeNetworks(place, wireGuard, ports, clock::get);
       List.of(running).forEach(task -> networks.adopt(task, List.of()));
-      networks.start();
     }
 
     String address() {

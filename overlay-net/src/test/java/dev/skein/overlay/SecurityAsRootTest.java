@@ -6,10 +6,12 @@ import static dev.skein.overlay.Hosts.isCutOff;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.NetworkPeer;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.InetSocketAddress;
@@ -73,6 +75,27 @@ final class SecurityAsRootTest {
     hosts.publish();
     assertThat(host.description().getWireguardKey()).isNotEqualTo(key);
     assertThat(get(a, "10.0.2.3")).startsWith("b");
+  }
+
+  @Test
+  void nodesOnLoopbackAddressesEncryptTooAndOddPeersDoNoHarm() throws IOException {
+    hosts.network("safe", "10.0.2.0/24").putOptions(Networks.ENCRYPTED_OPTION, "");
+    for (var address : List.of("0.0.0.0", "255.255.255.255", "fe80::1", "::1")) {
+      var key = new byte[32];
+      key[0] = (byte) hosts.otherPeers.size();
+      hosts.otherPeers.add(
+          NetworkPeer.newBuilder()
+              .setNodeId(address)
+              .setAddr(address)
+              .setWireguardKey(ByteString.copyFrom(key))
+              .build());
+    }
+    var one = hosts.node(hosts.wire, "127.0.1.1", "");
+    var a = one.task("a", "safe", "10.0.2.2/24");
+    hosts.node(hosts.wire, "127.0.1.2", "").task("b", "safe", "10.0.2.3/24");
+
+    assertThat(get(a, "10.0.2.3")).isEqualTo("b 10.0.2.2");
+    assertThat(one.bridges().run("wg", "show")).contains("latest handshake");
   }
 
   @Test

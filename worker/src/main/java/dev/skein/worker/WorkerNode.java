@@ -153,6 +153,7 @@ public final class WorkerNode implements AutoCloseable {
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
       var address = config.address().getHostAddress();
+      networks.serveNames();
       engine.load();
       var made =
           new Agent(

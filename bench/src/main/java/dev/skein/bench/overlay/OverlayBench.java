@@ -23,7 +23,8 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 
 /// Bulk over VXLAN and through a virtual IP, against the plain veth between two hosts, in turns;
-/// then the time to attach a task. Each host is a network namespace. Needs root.
+/// then the time to attach a task, and for a change of readiness to reach all tasks. Each host is a
+/// network namespace. Needs root.
 ///
 /// Arguments: rounds (7), seconds (2), tasks to attach (100, at most 1000).
 @RealTime
@@ -31,6 +32,7 @@ public final class OverlayBench implements Closeable {
   private static final String NETWORK = "bench";
   private static final String VIRTUAL_IP = "10.1.255.1";
   private static final int PORT = 81;
+  private static final int CHANGES = 40;
 
   private final Path directory = Files.createTempDirectory("overlay-bench");
   private final List<Closeable> opened = new ArrayList<>();
@@ -76,6 +78,15 @@ public final class OverlayBench implements Closeable {
       millis.add((System.nanoTime() - start) / 1e6);
     }
     Figures.printTimes("attach: namespace, two links, rules, DNS", millis);
+    millis.clear();
+    for (var change = 0; change < CHANGES; change++) {
+      var table = table().toBuilder();
+      table.getNetworksBuilder(0).getEndpointsBuilder(1).setReady(change % 2 == 1);
+      var start = System.nanoTime();
+      apply(node, table.build());
+      millis.add((System.nanoTime() - start) / 1e6);
+    }
+    Figures.printTimes("a change of readiness reaches %d tasks".formatted(tasks), millis);
   }
 
   private static double bulk(Namespace from, String address, int seconds) throws IOException {
@@ -102,8 +113,12 @@ public final class OverlayBench implements Closeable {
             System::nanoTime);
     opened.add(node::close);
     node.start();
+    return apply(node, table());
+  }
+
+  private static NodeNetworks apply(NodeNetworks node, NetworkUpdate table) {
     var applied = new CompletableFuture<NodeNetworks>();
-    node.update(table(), () -> applied.complete(node));
+    node.update(table, () -> applied.complete(node));
     return applied.join();
   }
 

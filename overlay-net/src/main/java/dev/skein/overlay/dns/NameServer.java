@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channel;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
@@ -17,6 +18,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -40,8 +42,11 @@ public final class NameServer implements AutoCloseable {
   /// ports, and fixed so that tracked flows still arrive after the daemon's restart.
   public static final int PORT = 61_053;
 
-  /// One task's forwarded queries and TCP connections at a time; further ones are refused.
-  public static final int PENDING_MAX = 64;
+  /// One task's forwarded datagrams at a time, as in Docker; further ones are refused.
+  private static final int PENDING_MAX = 1024;
+
+  /// One task's sockets to other servers, for which its queries wait; also its TCP connections.
+  private static final int SOCKETS_MAX = 64;
 
   static final int DATAGRAM_BYTES_MAX = 4096;
 
@@ -54,6 +59,9 @@ public final class NameServer implements AutoCloseable {
   private final Supplier<List<Overlay>> networks;
   private final Supplier<Upstream> upstream;
   private final Semaphore pending = new Semaphore(PENDING_MAX);
+  private final Semaphore sockets = new Semaphore(SOCKETS_MAX, true);
+  private final Semaphore connections = new Semaphore(SOCKETS_MAX);
+  private final List<Thread> listeners;
 
   private interface Step {
     void run() throws IOException;
@@ -68,16 +76,21 @@ public final class NameServer implements AutoCloseable {
     this.networks = networks;
     this.upstream = upstream;
     udp = namespace.call(() -> DatagramChannel.open(StandardProtocolFamily.INET));
-    tcp = namespace.call(() -> ServerSocketChannel.open(StandardProtocolFamily.INET));
+    ServerSocketChannel opened = null;
     try {
       udp.bind(new InetSocketAddress(ADDRESS, PORT));
-      tcp.bind(new InetSocketAddress(ADDRESS, PORT));
+      opened = namespace.call(() -> ServerSocketChannel.open(StandardProtocolFamily.INET));
+      tcp = opened.bind(new InetSocketAddress(ADDRESS, PORT));
     } catch (IOException e) {
-      close();
-      throw e;
+      try (udp;
+          var _ = opened) {
+        throw e;
+      }
     }
-    Thread.ofVirtual().name("dns-udp").start(() -> repeat(udp, this::receive));
-    Thread.ofVirtual().name("dns-tcp").start(() -> repeat(tcp, this::accept));
+    listeners =
+        List.of(
+            Thread.ofVirtual().name("dns-udp").start(() -> repeat(udp, this::receive)),
+            Thread.ofVirtual().name("dns-tcp").start(() -> repeat(tcp, this::accept)));
   }
 
   private static void repeat(Channel channel, Step step) {
@@ -86,6 +99,8 @@ public final class NameServer implements AutoCloseable {
         step.run();
         // A task that floods its server must not keep a carrier thread.
         LockSupport.parkNanos(1);
+      } catch (ClosedChannelException e) {
+        return;
       } catch (IOException e) {
         LOG.debug("dns: {}", e.toString());
         LockSupport.parkNanos(PAUSE_AFTER_ERROR.toNanos());
@@ -94,8 +109,8 @@ public final class NameServer implements AutoCloseable {
   }
 
   /// Runs a step on its own thread; false if too many run already.
-  private boolean spawn(Step step) {
-    if (!pending.tryAcquire()) {
+  private static boolean spawn(Semaphore room, Step step) {
+    if (!room.tryAcquire()) {
       return false;
     }
     Thread.startVirtualThread(
@@ -105,7 +120,7 @@ public final class NameServer implements AutoCloseable {
           } catch (IOException e) {
             LOG.debug("dns: {}", e.toString());
           } finally {
-            pending.release();
+            room.release();
           }
         });
     return true;
@@ -118,14 +133,14 @@ public final class NameServer implements AutoCloseable {
     var query = parse(bytes);
     var own = ownAnswer(query, false);
     if (own.isPresent()
-        || !spawn(() -> udp.send(ByteBuffer.wrap(forward(query, bytes, false)), client))) {
+        || !spawn(pending, () -> udp.send(ByteBuffer.wrap(forward(query, bytes, false)), client))) {
       udp.send(ByteBuffer.wrap(own.orElseGet(() -> reply(query, Rcode.REFUSED).toWire())), client);
     }
   }
 
   private void accept() throws IOException {
     var client = tcp.accept();
-    if (!spawn(() -> converse(client))) {
+    if (!spawn(connections, () -> converse(client))) {
       client.close();
     }
   }
@@ -156,7 +171,19 @@ public final class NameServer implements AutoCloseable {
   }
 
   private byte[] forward(Message query, byte[] bytes, boolean stream) {
-    return upstream.get().ask(bytes, stream).orElseGet(() -> reply(query, Rcode.SERVFAIL).toWire());
+    var answer = Optional.<byte[]>empty();
+    try {
+      if (sockets.tryAcquire(Upstream.PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
+        try {
+          answer = upstream.get().ask(bytes, stream);
+        } finally {
+          sockets.release();
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return answer.orElseGet(() -> reply(query, Rcode.SERVFAIL).toWire());
   }
 
   private Optional<byte[]> ownAnswer(Message query, boolean stream) {
@@ -205,11 +232,19 @@ public final class NameServer implements AutoCloseable {
     return reply;
   }
 
-  /// Stops serving. Open connections end within seconds.
+  /// Stops serving and frees the port. Open connections end within seconds.
   @Override
   public void close() throws IOException {
     try (tcp) {
       udp.close();
+    }
+    try {
+      // A socket keeps its port until the thread that waits on it has noticed.
+      for (var listener : listeners) {
+        listener.join();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 }

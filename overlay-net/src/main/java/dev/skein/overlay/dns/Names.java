@@ -41,18 +41,22 @@ final class Names {
   private final Name owner;
   private final int type;
   private final String suffix;
+  private final boolean containers;
 
-  private Names(Overlay overlay, Record question) {
+  private Names(Overlay overlay, Record question, boolean containers) {
+    this.containers = containers;
     this.overlay = overlay;
     owner = question.getName();
     type = question.getType();
     suffix = "." + overlay.network().getSpec().getName().toLowerCase(Locale.ROOT);
   }
 
-  /// The answer of the first network that has the name.
+  /// The answer of the first network that has the name. One-off containers come after the services
+  /// and tasks of all networks, because any node can give them any name.
   static Optional<List<Record>> answer(List<Overlay> networks, Record question) {
-    return networks.stream()
-        .flatMap(overlay -> new Names(overlay, question).lookUp().stream())
+    return Stream.of(false, true)
+        .flatMap(containers -> networks.stream().map(each -> new Names(each, question, containers)))
+        .flatMap(names -> names.lookUp().stream())
         .findFirst()
         .map(records -> records.stream().distinct().toList());
   }
@@ -75,7 +79,7 @@ final class Names {
     var tasks = host.startsWith(TASKS);
     var services = overlay.servicesNamed(tasks ? host.substring(TASKS.length()) : host);
     if (services.isEmpty()) {
-      var endpoints = overlay.endpointsNamed(name);
+      var endpoints = overlay.endpointsNamed(name).stream().filter(this::counts).toList();
       return endpoints.isEmpty() ? Optional.empty() : Optional.of(records(addresses(endpoints)));
     }
     var records = new ArrayList<Record>();
@@ -91,6 +95,10 @@ final class Names {
       }
     }
     return Optional.of(records);
+  }
+
+  private boolean counts(NetworkEndpoint endpoint) {
+    return endpoint.getServiceId().isEmpty() == containers;
   }
 
   private static boolean matches(PortConfig port, String name, String protocol) {
@@ -110,6 +118,7 @@ final class Names {
 
   private Optional<List<Record>> reverse() {
     return overlay.endpoints().stream()
+        .filter(this::counts)
         .filter(
             each ->
                 parsed(each.getAddressesList())

@@ -31,7 +31,10 @@ public record Upstream(Namespace from, List<String> servers) {
   private static final Logger LOG = LoggerFactory.getLogger(Upstream.class);
   private static final int PORT = 53;
   private static final int SERVERS_MAX = 3;
-  private static final int PATIENCE_MILLIS = 3000;
+  static final int PATIENCE_MILLIS = 3000;
+
+  /// For all servers before the last together. A client waits 3 s, see [ResolverOptions].
+  private static final int FAILOVER_MILLIS = 2000;
 
   /// The servers that a `resolv.conf` names now.
   public static Upstream of(Namespace from, Path resolverFile) {
@@ -51,11 +54,19 @@ public record Upstream(Namespace from, List<String> servers) {
 
   /// The answer of the first server that can give one.
   Optional<byte[]> ask(byte[] query, boolean tcp) {
-    var addresses = servers.stream().flatMap(text -> NumericAddress.parse(text).stream());
-    for (var address : addresses.limit(SERVERS_MAX).toList()) {
+    var addresses =
+        servers.stream()
+            .flatMap(text -> NumericAddress.parse(text).stream())
+            .limit(SERVERS_MAX)
+            .toList();
+    for (var address : addresses) {
+      var millis =
+          address.equals(addresses.getLast())
+              ? PATIENCE_MILLIS
+              : FAILOVER_MILLIS / (addresses.size() - 1);
       var server = new InetSocketAddress(address, PORT);
       try {
-        var answer = tcp ? overTcp(server, query) : overUdp(server, query);
+        var answer = tcp ? overTcp(server, query, millis) : overUdp(server, query, millis);
         var code = new Header(answer).getRcode();
         if (code != Rcode.SERVFAIL && code != Rcode.REFUSED) {
           return Optional.of(answer);
@@ -67,21 +78,21 @@ public record Upstream(Namespace from, List<String> servers) {
     return Optional.empty();
   }
 
-  private byte[] overUdp(InetSocketAddress server, byte[] query) throws IOException {
+  private byte[] overUdp(InetSocketAddress server, byte[] query, int millis) throws IOException {
     try (DatagramChannel channel = from.call(DatagramChannel::open)) {
       channel.connect(server).write(ByteBuffer.wrap(query));
       var answer =
           new DatagramPacket(
               new byte[NameServer.DATAGRAM_BYTES_MAX], NameServer.DATAGRAM_BYTES_MAX);
-      channel.socket().setSoTimeout(PATIENCE_MILLIS);
+      channel.socket().setSoTimeout(millis);
       channel.socket().receive(answer);
       return Arrays.copyOf(answer.getData(), answer.getLength());
     }
   }
 
-  private byte[] overTcp(InetSocketAddress server, byte[] query) throws IOException {
+  private byte[] overTcp(InetSocketAddress server, byte[] query, int millis) throws IOException {
     try (var socket = from.call(() -> SocketChannel.open().socket())) {
-      socket.connect(server, PATIENCE_MILLIS);
+      socket.connect(server, millis);
       write(socket, query);
       return read(socket);
     }

@@ -1,7 +1,6 @@
 package dev.skein.overlay.kernel;
 
 import java.io.IOException;
-import java.nio.channels.DatagramChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -9,8 +8,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 
 /// A network namespace. Thread-safe; every method blocks, and all need root. A program that fails
 /// gives an [IOException] with its message.
@@ -39,7 +36,7 @@ public record Namespace(Path file) {
     }
     Files.createDirectories(file.getParent());
     Files.write(file, new byte[0]);
-    return onOwnThread(
+    return Visits.run(
         () -> {
           SystemCalls.unshare();
           SystemCalls.pin(file);
@@ -71,36 +68,11 @@ public record Namespace(Path file) {
     if (equals(HOST)) {
       return action.run();
     }
-    // With its first socket the JDK starts threads and looks for IPv6; that must happen outside.
-    DatagramChannel.open().close();
-    return onOwnThread(
+    return Visits.run(
         () -> {
           SystemCalls.enter(file);
           return action.run();
         });
-  }
-
-  private static <T> T onOwnThread(Action<T> action) throws IOException {
-    var result = new CompletableFuture<T>();
-    Thread.ofPlatform()
-        .name("namespace")
-        .daemon()
-        .start(
-            () -> {
-              try {
-                result.complete(action.run());
-              } catch (IOException | RuntimeException | LinkageError e) {
-                result.completeExceptionally(e);
-              }
-            });
-    try {
-      return result.join();
-    } catch (CompletionException e) {
-      if (e.getCause() instanceof IOException failure) {
-        throw failure;
-      }
-      throw e;
-    }
   }
 
   /// The names of its links.

@@ -71,10 +71,14 @@ final class SystemCalls {
   static void enter(Path file) throws IOException {
     var descriptor = open(file);
     try {
-      call("setns", descriptor, CLONE_NEWNET);
+      enter(descriptor);
     } finally {
       close(descriptor);
     }
+  }
+
+  static void enter(int descriptor) throws IOException {
+    call("setns", descriptor, CLONE_NEWNET);
   }
 
   static int open(Path file) throws IOException {

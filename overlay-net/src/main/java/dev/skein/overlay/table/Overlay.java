@@ -1,5 +1,6 @@
 package dev.skein.overlay.table;
 
+import dev.skein.model.Networks;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.NetworkEndpoint;
@@ -41,6 +42,7 @@ public final class Overlay {
     }
     for (var endpoint : endpoints.values()) {
       endpoint.getNamesList().forEach(name -> add(endpointsByName, lower(name), endpoint));
+      add(endpointsByName, Networks.shortId(endpoint.getId()), endpoint);
       if (endpoint.getReady()) {
         add(readyByService, endpoint.getServiceId(), endpoint);
       }
@@ -106,7 +108,7 @@ public final class Overlay {
     return List.copyOf(servicesByName.getOrDefault(lower(name), List.of()));
   }
 
-  /// The endpoints with this name of their own, in any case.
+  /// The endpoints with this name or short id, in any case.
   public List<NetworkEndpoint> endpointsNamed(String name) {
     return List.copyOf(endpointsByName.getOrDefault(lower(name), List.of()));
   }

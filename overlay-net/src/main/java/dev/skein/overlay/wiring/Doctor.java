@@ -13,6 +13,7 @@ import java.net.PortUnreachableException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -98,12 +99,24 @@ public final class Doctor {
     if (!Words.family(Words.address(to.getNodeAddr())).equals(Words.family(node.dataAddress()))) {
       return Optional.of("the two nodes have different IP versions: set --data-path-addr");
     }
+    for (var id : List.of(node.nodeId(), to.getNodeId())) {
+      var peer = table.peers().get(id);
+      if (Networks.isEncrypted(network.getSpec())
+          && peer != null
+          && peer.getWireguardKey().isEmpty()) {
+        return Optional.of(
+            "the managers give out no WireGuard key for %s: remove any other node with the address %s"
+                .formatted(peer.getHostname(), peer.getAddr()));
+      }
+    }
     var target = new InetSocketAddress(Words.address(to.getAddresses(0)), CLOSED_PORT);
     if (!answers(from, target, 1)) {
       return Optional.of(
           "no answer: open UDP port %d between %s and %s in both directions, in every firewall"
               .formatted(
-                  Networks.isEncrypted(network.getSpec()) ? WireGuard.port(table) : table.port(),
+                  Networks.isEncrypted(network.getSpec())
+                      ? WireGuard.port(table, node.dataAddress())
+                      : table.port(),
                   node.dataAddress().getHostAddress(),
                   to.getNodeAddr()));
     }

@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import com.google.protobuf.ByteString;
 import dev.skein.overlay.kernel.Firewall;
+import dev.skein.overlay.kernel.NeighbourTable;
 import dev.skein.overlay.kernel.NftChains;
 import dev.skein.overlay.kernel.Router;
 import dev.skein.overlay.table.NetworkTable;
@@ -24,8 +25,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// All that a node has in the kernel for its tasks' networks. It exists from the first task with a
 /// namespace to the last. The node's directory is made first and removed last, so the next daemon
@@ -34,7 +33,6 @@ import org.slf4j.LoggerFactory;
 /// One thread at a time calls the methods that don't say "thread-safe". Changes block.
 public final class Fabric {
 
-  private static final Logger LOG = LoggerFactory.getLogger(Fabric.class);
   private static final String TABLE_FILE = "table";
 
   /// Tasks that are removed at the same time; the kernel pauses for each.
@@ -53,12 +51,8 @@ public final class Fabric {
   private final NftChains ports;
   private final Map<String, Sandbox> sandboxes = new ConcurrentSkipListMap<>();
   private final Queue<Sandbox> released = new ConcurrentLinkedQueue<>();
-  private final Map<String, String> problems = new ConcurrentSkipListMap<>();
+  private final Problems problems = new Problems();
   private NetworkTable stored = NetworkTable.EMPTY;
-
-  private interface Step {
-    void run() throws IOException;
-  }
 
   /// @param wireGuardProgram implements WireGuard in user space; empty for the kernel's
   /// @param table the latest; called on any thread
@@ -79,9 +73,9 @@ public final class Fabric {
       if (name.endsWith(Sandbox.SUFFIX)) {
         var sandbox = new Sandbox(node, name.substring(0, name.length() - Sandbox.SUFFIX.length()));
         sandboxes.put(sandbox.id(), sandbox);
-        attempt(part(sandbox) + ", record", sandbox::load);
+        problems.attempt(part(sandbox) + ", record", sandbox::load);
       } else if (name.equals(TABLE_FILE)) {
-        attempt(
+        problems.attempt(
             TABLE_FILE,
             () -> stored = stored.with(NetworkUpdate.parseFrom(Files.readAllBytes(file))));
       }
@@ -109,7 +103,7 @@ public final class Fabric {
 
   /// The error of each part that is not as it should be. Thread-safe.
   public Map<String, String> problems() {
-    return new TreeMap<>(problems);
+    return problems.all();
   }
 
   /// The WireGuard key to tell the managers; empty before [#renewKey]. Thread-safe.
@@ -119,7 +113,7 @@ public final class Fabric {
 
   /// Makes a WireGuard key, which is used once the table has it.
   public void renewKey() {
-    attempt("WireGuard key", () -> locked(wireGuard::renew));
+    problems.attempt("WireGuard key", () -> locked(wireGuard::renew));
   }
 
   /// Leaves a task's namespace for the next change to remove; false if it has none. Thread-safe.
@@ -152,7 +146,8 @@ public final class Fabric {
     if (!Files.exists(node.directory())) {
       Files.createDirectories(node.directory());
       Files.setPosixFilePermissions(node.directory(), PosixFilePermissions.fromString("rwx------"));
-      attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      problems.attempt("neighbour table", () -> NeighbourTable.enlarge(node.host()));
+      problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
     sandboxes.put(sandbox.id(), sandbox);
     sandbox.create();
@@ -240,7 +235,7 @@ public final class Fabric {
       followLinks();
       var all = List.copyOf(sandboxes.values());
       if (check && !all.isEmpty()) {
-        attempt("uplinks", () -> repairUplinks(all));
+        problems.attempt("uplinks", () -> repairUplinks(all));
       }
       return all;
     } finally {
@@ -253,21 +248,21 @@ public final class Fabric {
       return;
     }
     var now = table.get();
-    attempt(TABLE_FILE, () -> store(now));
+    problems.attempt(TABLE_FILE, () -> store(now));
     removeReleased();
     if (isUnused()) {
-      attempt("removal", this::remove);
+      problems.attempt("removal", this::remove);
       return;
     }
-    attempt("host rules", () -> applyHostRules(false));
-    attempt("switch", () -> bridges.prune(sandboxes.values(), now));
+    problems.attempt("host rules", () -> applyHostRules(false));
+    problems.attempt("switch", () -> bridges.prune(sandboxes.values(), now));
     for (var sandbox : sandboxes.values()) {
-      attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
+      problems.attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
     }
   }
 
   private void serve(List<Sandbox> tasks, boolean check) {
-    tasks.forEach(task -> attempt(part(task) + ", rules", () -> task.serve(table, check)));
+    tasks.forEach(task -> problems.attempt(part(task) + ", rules", () -> task.serve(table, check)));
   }
 
   private static void inParallel(List<Sandbox> tasks, Consumer<Sandbox> change) {
@@ -287,11 +282,11 @@ public final class Fabric {
     var all = rewire(true);
     serve(all, true);
     if (!all.isEmpty()) {
-      attempt("host rules", () -> applyHostRules(true));
-      attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      problems.attempt("host rules", () -> applyHostRules(true));
+      problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
     if (all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent())) {
-      attempt("forwarding", () -> Router.repair(node.host()));
+      problems.attempt("forwarding", () -> Router.repair(node.host()));
     }
   }
 
@@ -299,7 +294,7 @@ public final class Fabric {
     var routed = uplinks.routed();
     for (var sandbox : all) {
       if (!sandbox.uplinkAddress().map(routed::contains).orElse(true)) {
-        attempt(part(sandbox) + ", uplink", () -> uplinks.plug(sandbox));
+        problems.attempt(part(sandbox) + ", uplink", () -> uplinks.plug(sandbox));
       }
     }
   }
@@ -322,14 +317,14 @@ public final class Fabric {
         sandbox -> {
           // A container that was started again has taken over what could not be removed.
           if (sandboxes.containsKey(sandbox.id())
-              || attempt(part(sandbox) + ", removal", sandbox::delete)) {
+              || problems.attempt(part(sandbox) + ", removal", sandbox::delete)) {
             gone.add(sandbox);
           }
         });
     for (var sandbox : gone) {
       released.remove(sandbox);
       bridges.unplugged(sandbox);
-      problems.keySet().removeIf(part -> part.startsWith(part(sandbox) + ","));
+      problems.forget(part(sandbox) + ",");
     }
   }
 
@@ -352,14 +347,21 @@ public final class Fabric {
       Files.delete(file);
     }
     Files.deleteIfExists(node.directory());
-    problems.clear();
+    problems.forget("");
+  }
+
+  /// Starts the name servers of what was recovered.
+  public void serveNames() {
+    for (var task : sandboxes.values()) {
+      problems.attempt(part(task) + ", rules", () -> task.serveNames(table));
+    }
   }
 
   /// Stops the name servers. All else works on without the daemon.
   public void stopServing() {
-    sandboxes.values().forEach(sandbox -> attempt(part(sandbox), sandbox::stopServing));
+    sandboxes.values().forEach(sandbox -> problems.attempt(part(sandbox), sandbox::stopServing));
     synchronized (rules) {
-      attempt("host rules", ports::close);
+      problems.attempt("host rules", ports::close);
     }
   }
 
@@ -367,27 +369,12 @@ public final class Fabric {
     return "task " + sandbox.id();
   }
 
-  private void locked(Step step) throws IOException {
+  private void locked(Problems.Step step) throws IOException {
     wiring.lock();
     try {
       step.run();
     } finally {
       wiring.unlock();
-    }
-  }
-
-  private boolean attempt(String part, Step step) {
-    try {
-      step.run();
-      problems.remove(part);
-      return true;
-    } catch (IOException | RuntimeException e) {
-      // Neither a bad entry of the table nor an odd listing may end the daemon.
-      var reason = String.valueOf(e.getMessage());
-      if (!reason.equals(problems.put(part, reason))) {
-        LOG.warn("networks: {}: {}", part, reason);
-      }
-      return false;
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.Overlay;
@@ -25,6 +26,7 @@ record Forwarding(Set<String> neighbours, Set<String> fdb) {
   /// Leaves out nodes whose address this node's tunnel can't send to; the doctor names them.
   static Forwarding wanted(Underlay node, Overlay overlay, String link) {
     var wanted = new Forwarding(new HashSet<>(), new HashSet<>());
+    var encrypted = Networks.isEncrypted(overlay.network().getSpec());
     for (var endpoint : overlay.endpoints()) {
       var peer =
           NumericAddress.parse(endpoint.getNodeAddr())
@@ -32,7 +34,8 @@ record Forwarding(Set<String> neighbours, Set<String> fdb) {
       if (peer.isPresent() && !endpoint.getNodeId().equals(node.nodeId())) {
         var mac = Words.mac(endpoint.getAddresses(0));
         var vni = Underlay.vni(overlay.network(), peer.get());
-        wanted.fdb.add(TO_NODE.formatted(mac, link, peer.get().getHostAddress(), vni));
+        var to = encrypted ? WireGuard.inside(peer.get()) : peer.get().getHostAddress();
+        wanted.fdb.add(TO_NODE.formatted(mac, link, to, vni));
         wanted.fdb.add(TO_LINK.formatted(mac, link));
         endpoint
             .getAddressesList()

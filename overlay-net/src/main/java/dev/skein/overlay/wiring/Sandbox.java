@@ -128,7 +128,7 @@ public final class Sandbox {
 
   /// The part of [#serve] that ends with the daemon. Thread-safe.
   synchronized void serveNames(Supplier<NetworkTable> table) throws IOException {
-    if (names == null) {
+    if (names == null && !stopped) {
       names = new NameServer(namespace, () -> networks(table.get()), this::upstream);
     }
   }

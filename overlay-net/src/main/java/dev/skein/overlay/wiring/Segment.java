@@ -88,7 +88,8 @@ final class Segment {
   private void addTunnel(int port) throws IOException {
     var encrypted = Networks.isEncrypted(network.getSpec());
     var any = Words.family(node.dataAddress()).equals("ip") ? "0.0.0.0" : "::";
-    var local = encrypted || node.ownsDataAddress() ? node.dataAddress().getHostAddress() : any;
+    var plain = node.ownsDataAddress() ? node.dataAddress().getHostAddress() : any;
+    var local = encrypted ? WireGuard.inside(node.dataAddress()) : plain;
     var command =
         "link add %s mtu %d netns %s type vxlan id %d dstport %d local %s nolearning proxy"
             .formatted(tunnel(), mtu(), namespace.file(), vni, port, local);

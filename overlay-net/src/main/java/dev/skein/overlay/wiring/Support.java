@@ -5,6 +5,7 @@ import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.kernel.Programs;
 import dev.skein.proto.v1.Capability;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -57,8 +58,8 @@ public record Support(
             .or(
                 () ->
                     unless(
-                        !node.dataAddress().isLoopbackAddress(),
-                        "WireGuard needs a network for each node: use \"skein dev up --isolated\""))
+                        !node.dataAddress().equals(InetAddress.ofLiteral("::1")),
+                        "WireGuard can't use ::1: advertise another address"))
             .or(() -> program("wg", "wireguard-tools"));
     if (tools.isPresent() || (wireGuard.isEmpty() && link("wireguard", "").isEmpty())) {
       return new Support(namespaces, overlay, tools, wireGuard);

@@ -50,6 +50,11 @@ public record Underlay(
         Path.of("/etc/resolv.conf"));
   }
 
+  /// A node of this machine, for work that needs none of its addresses.
+  public static Underlay of(String nodeId) {
+    return of(nodeId, InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress(), false);
+  }
+
   /// Tells this node's things in the host's namespace from those of other nodes that share it.
   String tag() {
     return Words.digest(nodeId);

@@ -6,6 +6,8 @@ import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.NetworkTable;
 import java.io.IOException;
 import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 final class WireGuard {
 
   private static final int KEY_BYTES = 32;
+
+  /// A prime, so that every byte of an address counts.
+  private static final int LOOPBACK_PORTS = 4093;
 
   /// Above any network's own MTU, which is the one that counts.
   private static final int MTU = 9000;
@@ -46,8 +51,18 @@ final class WireGuard {
     rules = new Rules(namespace, "skein");
   }
 
-  static int port(NetworkTable table) {
-    return table.port() + 1;
+  /// Where the node at an address listens. WireGuard takes a port on all addresses, so each node on
+  /// a loopback address has its own, above the ephemeral ports.
+  static int port(NetworkTable table, InetAddress node) {
+    return node.isLoopbackAddress()
+        ? 0xffff - Math.floorMod(ByteBuffer.wrap(node.getAddress()).getInt(), LOOPBACK_PORTS)
+        : table.port() + 1;
+  }
+
+  /// A node's address in the switch. The kernel routes no loopback address through a link, so those
+  /// move to a reserved range.
+  static String inside(InetAddress node) {
+    return node.getHostAddress().replaceFirst("^127\\.", "240.");
   }
 
   String link() {
@@ -111,7 +126,7 @@ final class WireGuard {
     var everywhere = node.dataAddress() instanceof Inet4Address ? "0.0.0.0/0" : "::/0";
     namespace.ip(
         List.of(
-            "address replace %s dev %s".formatted(node.dataAddress().getHostAddress(), link()),
+            "address replace %s dev %s".formatted(inside(node.dataAddress()), link()),
             "link set %s mtu %d up".formatted(link(), MTU),
             "route replace %s dev %s".formatted(everywhere, link())));
   }
@@ -119,7 +134,8 @@ final class WireGuard {
   private String configuration(NetworkTable table) {
     var text =
         new StringBuilder(
-            "[Interface]\nPrivateKey=%s\nListenPort=%d\n".formatted(privateKey, port(table)));
+            "[Interface]\nPrivateKey=%s\nListenPort=%d\n"
+                .formatted(privateKey, port(table, node.dataAddress())));
     for (var peer : table.peers().values()) {
       var address = NumericAddress.parse(peer.getAddr()).orElse(null);
       if (address != null
@@ -130,9 +146,9 @@ final class WireGuard {
             "[Peer]\nPublicKey=%s\nAllowedIPs=%s\nEndpoint=%s:%d\n"
                 .formatted(
                     Base64.getEncoder().encodeToString(peer.getWireguardKey().toByteArray()),
-                    host,
+                    inside(address),
                     address instanceof Inet4Address ? host : "[" + host + "]",
-                    port(table)));
+                    port(table, address)));
       }
     }
     return text.toString();

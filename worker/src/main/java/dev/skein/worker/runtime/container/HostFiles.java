@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.model.ContainerSettings;
+import dev.skein.model.Networks;
+import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.ContainerOptions.Bind;
@@ -12,13 +14,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 
 /// The files of `/etc` that describe a container's network: `hostname`, `hosts` and `resolv.conf`.
 final class HostFiles {
 
-  private static final int SHORT_ID_CHARS = 12;
   private static final String LOOPBACK_HOSTS =
       "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback";
 
@@ -32,7 +32,7 @@ final class HostFiles {
     }
     return options.network() == null
         ? String.join("", ProcFs.table("sys/kernel/hostname"))
-        : taskId.substring(0, Math.min(taskId.length(), SHORT_ID_CHARS)).toLowerCase(Locale.ROOT);
+        : Networks.shortId(taskId);
   }
 
   /// Writes the files into `directory` and returns their mounts.
@@ -83,12 +83,11 @@ final class HostFiles {
     }
     if (dns.getOptionsCount() > 0) {
       lines.removeIf(line -> line.startsWith("options"));
-      lines.add("options " + String.join(" ", dns.getOptionsList()));
     }
-    if (!embedded.isEmpty()
-        && dns.getOptionsList().stream().noneMatch(option -> option.startsWith("ndots:"))) {
-      // A service's name is asked as it is, before the search domains are tried.
-      lines.add("options ndots:0");
+    if (!embedded.isEmpty()) {
+      lines.add(ResolverOptions.line(dns.getOptionsList()));
+    } else if (dns.getOptionsCount() > 0) {
+      lines.add("options " + String.join(" ", dns.getOptionsList()));
     }
     return lines;
   }

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.worker.runtime.ContainerOptions.Network;
 import dev.skein.worker.runtime.TaskDirectory;
@@ -27,7 +28,7 @@ final class OwnNetwork {
     var lines = new ArrayList<>(Files.readAllLines(NODE_RESOLVER, StandardCharsets.ISO_8859_1));
     lines.removeIf(line -> line.startsWith("nameserver"));
     network.nameServers().forEach(server -> lines.add("nameserver " + server));
-    lines.add("options ndots:0");
+    lines.add(ResolverOptions.line(List.of()));
     var resolver = Files.write(directory.path().resolve(RESOLVER), lines);
     Files.setPosixFilePermissions(resolver, PosixFilePermissions.fromString("rw-r--r--"));
     Files.writeString(directory.path().resolve(NAMESPACE), network.namespace().toString());

@@ -1,0 +1,45 @@
+package dev.skein.overlay.wiring;
+
+import java.io.IOException;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The last error of each part of a node's networks. Each is logged once. Thread-safe.
+final class Problems {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Problems.class);
+
+  private final Map<String, String> byPart = new ConcurrentSkipListMap<>();
+
+  interface Step {
+    void run() throws IOException;
+  }
+
+  /// Runs a step and notes its outcome; false if it failed.
+  boolean attempt(String part, Step step) {
+    try {
+      step.run();
+      byPart.remove(part);
+      return true;
+    } catch (IOException | RuntimeException e) {
+      // Neither a bad entry of the table nor an odd listing may end the daemon.
+      var reason = String.valueOf(e.getMessage());
+      if (!reason.equals(byPart.put(part, reason))) {
+        LOG.warn("networks: {}: {}", part, reason);
+      }
+      return false;
+    }
+  }
+
+  /// Forgets the parts whose names begin so.
+  void forget(String prefix) {
+    byPart.keySet().removeIf(part -> part.startsWith(prefix));
+  }
+
+  Map<String, String> all() {
+    return new TreeMap<>(byPart);
+  }
+}

@@ -26,6 +26,9 @@ public interface LocalNode {
   /// node is a manager.
   @Nullable ClusterState replica();
 
+  /// Checks this node and its swarm.
+  NodeSupport support();
+
   /// The way to this node's own services: its containers, images and volumes. Null outside a swarm.
   default @Nullable Channel local() {
     return null;

@@ -43,6 +43,11 @@ final class FakeNode implements LocalNode {
   }
 
   @Override
+  public NodeSupport support() {
+    throw ApiException.unavailable("this node has no doctor");
+  }
+
+  @Override
   public LocalNodeInfo info() {
     return info;
   }

@@ -27,8 +27,12 @@ import dev.skein.manager.rpc.LeaderRoute;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.stats.ClusterStats;
+import dev.skein.manager.support.CheckupService;
+import dev.skein.manager.support.ReportBroker;
 import dev.skein.model.monitor.Metrics;
+import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ReportRequest;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
@@ -75,6 +79,9 @@ public final class ManagerNode implements AutoCloseable {
   public interface Owner {
     /// The manager was removed from the Raft group: close it and delete its state.
     void removed();
+
+    /// This node's findings or files. May block for some seconds.
+    NodeReport report(ReportRequest request);
 
     /// The manager could not store or apply an entry, or a planner failed: end the process.
     void failed(Throwable cause);
@@ -148,8 +155,11 @@ public final class ManagerNode implements AutoCloseable {
             new RoleFollower(store, roster),
             new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
+    var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     this.services =
         List.of(
+            reports,
+            new CheckupService(raft, reports, config.clock()),
             new CertificateAuthorityService(
                 store, raft::isLeader, leader, config.clock(), config.random()),
             new MembershipService(store, raft, roster, keyring, raft::isLeader, leader),

@@ -5,8 +5,10 @@ import dev.skein.manager.ManagerNode;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.identity.RootCheck;
 import dev.skein.proto.v1.DataKey;
+import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
+import dev.skein.proto.v1.ReportRequest;
 import dev.skein.state.IdSource;
 import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.RaftConfig;
@@ -253,6 +255,10 @@ final class LocalManager {
   }
 
   private final class Events implements ManagerNode.Owner {
+    @Override
+    public NodeReport report(ReportRequest request) {
+      return owner.doctor().report(request);
+    }
 
     @Override
     public void removed() {

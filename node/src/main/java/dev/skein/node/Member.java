@@ -6,11 +6,14 @@ import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
+import dev.skein.node.support.Doctor;
+import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ReportRequest;
 import dev.skein.state.ClusterState;
 import dev.skein.state.seal.UnlockKey;
 import dev.skein.worker.WorkerNode;
@@ -40,6 +43,9 @@ final class Member implements AutoCloseable {
   interface Owner {
     /// The node's role or certificate changed: call [Member#follow] on the lifecycle's thread.
     void roleMayHaveChanged();
+
+    /// Answers the managers' questions about this node.
+    Doctor doctor();
 
     /// A manager does not accept this node as a member.
     void refused(String reason);
@@ -105,6 +111,10 @@ final class Member implements AutoCloseable {
 
   Identity identity() {
     return tls.identity();
+  }
+
+  MemberParts parts() {
+    return new MemberParts(tls, worker, manager.running());
   }
 
   ManagerGroup group() {
@@ -274,6 +284,11 @@ final class Member implements AutoCloseable {
       var has = UnlockKey.digest(identityStore.unlockKey());
       var isWorker = demoted() && manager.running() == null;
       return isWorker ? !has.isEmpty() : changed || !has.equals(told);
+    }
+
+    @Override
+    public void reportWanted(ReportRequest request, Channel leader) {
+      Thread.ofVirtual().name("doctor").start(() -> owner.doctor().deliver(request, leader));
     }
 
     @Override

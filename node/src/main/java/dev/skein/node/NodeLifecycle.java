@@ -5,6 +5,8 @@ import dev.skein.api.LocalNode;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
+import dev.skein.node.support.Doctor;
+import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -70,6 +72,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private @Nullable KeyPair joining;
   // Whether a retry of #follow is scheduled. Lifecycle thread only.
   private boolean retrying;
+
+  // Made when it is first needed. Guarded by this.
+  private @Nullable Doctor doctor;
 
   NodeLifecycle(
       DaemonOptions options,
@@ -206,6 +211,26 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   /// Null outside a swarm, and while locked.
   @Nullable Member member() {
     return member;
+  }
+
+  @Override
+  public synchronized Doctor support() {
+    if (doctor == null) {
+      doctor =
+          new Doctor(
+              this,
+              options.hostname(),
+              files.root(),
+              this::parts,
+              SystemClock.WALL,
+              SystemClock.NANOS);
+    }
+    return doctor;
+  }
+
+  private @Nullable MemberParts parts() {
+    var present = member;
+    return present == null ? null : present.parts();
   }
 
   // ---- init
@@ -391,6 +416,11 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     @Override
     public AuditLog audit() {
       return audit;
+    }
+
+    @Override
+    public Doctor doctor() {
+      return support();
     }
 
     @Override

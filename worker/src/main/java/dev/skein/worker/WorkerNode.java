@@ -38,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -254,6 +255,11 @@ public final class WorkerNode implements AutoCloseable {
         work.run();
       }
     }
+  }
+
+  /// See [ImageService#diskPercent].
+  public OptionalDouble imageDiskPercent() throws IOException {
+    return images.diskPercent();
   }
 
   /// Tells the managers which root certificates this node trusts, PEM.

@@ -78,6 +78,9 @@ final class AccessStoryTest {
       Map.ofEntries(
           Map.entry("skein.v1.CertificateAuthority/GetRootCertificate", ALL_IN_DATE),
           Map.entry("skein.v1.CertificateAuthority/IssueCertificate", ALL),
+          Map.entry("skein.v1.Checkup/Ping", MEMBERS),
+          Map.entry("skein.v1.Checkup/Deliver", MEMBERS),
+          Map.entry("skein.v1.Reports/Get", MANAGERS),
           Map.entry("skein.v1.Dispatcher/Session", MEMBERS),
           Map.entry("skein.v1.Dispatcher/PublishLogs", MEMBERS),
           Map.entry("skein.v1.Dispatcher/GetRegistryAuth", MEMBERS),

@@ -38,6 +38,11 @@ final class CommandTree {
             new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
             new Entry("audit", "Show who changed what", AuditCommand::leaf),
             new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
+            new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
+            new Entry(
+                "support-bundle",
+                "Pack logs, metrics and state, without secrets",
+                SupportBundle::leaf),
             new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
             new Entry(
                 "completion", "Print a completion script for a shell", CompletionCommand::leaf),

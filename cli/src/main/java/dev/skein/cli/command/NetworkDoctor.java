@@ -9,13 +9,13 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TrialNetwork;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.format.Listing;
 import dev.skein.model.Networks;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// `skein network doctor`
 final class NetworkDoctor {
@@ -26,12 +26,10 @@ final class NetworkDoctor {
   private final CommandContext context;
   private final EngineClient client;
   private final long deadline;
-  private final Listing listing =
-      new Listing("{{.Check}}\t{{.Result}}\t{{.Detail}}", "Check")
-          .fields("Check", "Result", "Detail");
-  private boolean failed;
+  private final Findings found;
 
-  private NetworkDoctor(CommandContext context, EngineClient client) {
+  NetworkDoctor(CommandContext context, EngineClient client, Findings found) {
+    this.found = found;
     this.context = context;
     this.client = client;
     deadline = context.nanoTime() + PATIENCE_NANOS;
@@ -48,7 +46,9 @@ final class NetworkDoctor {
                 "opt", "list", "An option of the temporary network, as for \"network create\""),
             Filters.FORMAT.byDefault("table"))
         .examples("skein network doctor", "skein network doctor --opt encrypted")
-        .calls((context, arguments, client) -> new NetworkDoctor(context, client).run(arguments));
+        .calls(
+            (context, arguments, client) ->
+                new NetworkDoctor(context, client, new Findings()).run(arguments));
   }
 
   private int run(Arguments arguments) throws IOException {
@@ -59,50 +59,61 @@ final class NetworkDoctor {
     }
     JsonObject swarm = Json.object(client.object("/info"), "Swarm");
     if (Json.flag(swarm, "ControlAvailable")) {
-      TrialNetwork trial = new TrialNetwork("doctor-" + Long.toString(deadline & 0xffffffffL, 36));
-      context.interrupts().arm();
-      try {
-        trial.create(client, options);
-        examine(trial, Json.text(swarm, "NodeID"));
-      } finally {
-        trial.remove(client);
-      }
+      tryNetwork(options, Json.text(swarm, "NodeID"));
     } else {
       JsonArray findings = TrialNetwork.findings(client);
-      add(findings);
+      found.add(findings);
       if (findings.size() == 1 || !options.isEmpty()) {
-        add("a temporary network", false, "only a manager can test with one: run this there");
+        fail("a temporary network", "only a manager can test with one: run this there");
       }
     }
-    context.out().print(listing.render(arguments.text("format"), false));
-    return failed ? ExitCode.FAILURE : ExitCode.SUCCESS;
+    context
+        .out()
+        .print(found.render("{{.Check}}\t{{.Result}}\t{{.Detail}}", arguments.text("format")));
+    return found.count(Findings.FAILED) > 0 ? ExitCode.FAILURE : ExitCode.SUCCESS;
   }
 
-  private void examine(TrialNetwork trial, String self) throws IOException {
+  /// Adds the findings of `skein doctor`, made while a temporary network spans all nodes.
+  void tryAllPairs() throws IOException {
+    // Fails without a leader, before anything is left to remove.
+    client.object("/swarm");
+    tryNetwork(new JsonObject(), null);
+  }
+
+  /// @param self the node to test from; null for every node
+  private void tryNetwork(JsonObject options, @Nullable String self) throws IOException {
+    TrialNetwork trial = new TrialNetwork("doctor-" + Long.toString(deadline & 0xffffffffL, 36));
+    context.interrupts().arm();
+    try {
+      trial.create(client, options);
+      examine(trial, self);
+    } finally {
+      trial.remove(client);
+    }
+  }
+
+  private void examine(TrialNetwork trial, @Nullable String self) throws IOException {
     List<JsonElement> nodes = client.list("/nodes").asList();
     long able = nodes.stream().filter(node -> obstacle(node).isEmpty()).count();
     Map<String, String> states;
     do {
       states = states(trial);
     } while (running(states) < able && mayWait());
-    long others = RUNNING.equals(states.get(self)) ? running(states) - 1 : 0;
+    long senders = self == null ? running(states) : RUNNING.equals(states.get(self)) ? 1 : 0;
+    long ways = senders * (running(states) - 1);
     JsonArray findings;
     do {
-      findings = TrialNetwork.findings(client);
-    } while (trial.own(findings).size() < others && mayWait());
-    add(findings);
-    if (trial.own(findings).size() < others) {
-      add(
-          "other nodes",
-          false,
-          "not all were tested: this node did not hear of their tasks in time");
+      findings = self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client);
+    } while (trial.own(findings).size() < ways && mayWait());
+    found.add(findings);
+    if (trial.own(findings).size() < ways) {
+      fail("other nodes", "not all were tested: a node did not hear of their tasks in time");
     }
     for (JsonElement node : nodes) {
       String state = states.getOrDefault(Json.text(node, "ID"), "missing");
       if (!state.equals(RUNNING)) {
-        add(
+        fail(
             "node " + Json.text(node, "Description.Hostname"),
-            false,
             "not tested: " + obstacle(node).orElse("its task is " + state));
       }
     }
@@ -149,18 +160,7 @@ final class NetworkDoctor {
     return Optional.of("its daemon is too old");
   }
 
-  private void add(JsonArray findings) {
-    for (JsonElement each : findings) {
-      add(Json.text(each, "Check"), Json.flag(each, "Passed"), Json.text(each, "Detail"));
-    }
-  }
-
-  private void add(String check, boolean passed, String detail) {
-    JsonObject row = new JsonObject();
-    row.addProperty("Check", check);
-    row.addProperty("Result", passed ? "ok" : "FAILED");
-    row.addProperty("Detail", detail);
-    listing.add(row);
-    failed |= !passed;
+  private void fail(String check, String detail) {
+    found.add("(cluster)", check, Findings.FAILED, detail);
   }
 }

@@ -39,6 +39,7 @@ public final class RouteTable {
             new NetworkRoutes(client, node, clock).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),
             new TaskRoutes(client).routes(),
+            new SupportRoutes(node).routes(),
             new ImageRoutes(node).routes(),
             new RegistryRoutes(node).routes(),
             new ConfigRoutes(client, Kinds.CONFIG).routes(),

@@ -2,11 +2,13 @@ package dev.skein.manager.auth;
 
 import dev.skein.proto.v1.AuditTrailGrpc;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
+import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
+import dev.skein.proto.v1.ReportsGrpc;
 import java.util.Map;
 
 /// Which roles may call which service. Unlisted services refuse all callers.
@@ -20,6 +22,10 @@ enum AccessPolicy {
       Map.of(
           CertificateAuthorityGrpc.SERVICE_NAME,
           ANYONE,
+          CheckupGrpc.SERVICE_NAME,
+          MEMBERS,
+          ReportsGrpc.SERVICE_NAME,
+          MANAGERS,
           DispatcherGrpc.SERVICE_NAME,
           MEMBERS,
           ExecRelayGrpc.SERVICE_NAME,

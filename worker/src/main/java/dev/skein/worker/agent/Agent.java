@@ -417,6 +417,9 @@ public final class Agent implements AutoCloseable {
                 var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
                 network.update(message.getNetworks(), () -> open.send(answer));
               }
+              if (message.hasReportRequest()) {
+                listener.reportWanted(message.getReportRequest(), open.channel());
+              }
               events.add(new AgentEvent.FromManager(message));
               open.taken();
             }

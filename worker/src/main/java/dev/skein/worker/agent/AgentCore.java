@@ -207,6 +207,8 @@ public final class AgentCore {
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
       // The agent keeps them apart from what the core saves.
       case FILES -> {}
+      // The agent's owner answers.
+      case REPORT_REQUEST -> {}
       // The agent itself passes networks on.
       // Heartbeats carry no data, and message types of newer managers are ignored.
       case NETWORKS, HEARTBEAT, MESSAGE_NOT_SET -> {}

@@ -2,6 +2,8 @@ package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.ReportRequest;
+import io.grpc.Channel;
 import io.grpc.Status;
 
 /// Receives cluster changes for the agent's owner. Called on the agent's thread, so return soon.
@@ -13,6 +15,9 @@ public interface AgentListener {
   /// This node's own object: at the start of each session, and when its role, availability or
   /// labels change.
   void nodeChanged(Node node);
+
+  /// The leader asks for this node's findings or files, and takes them on this channel.
+  default void reportWanted(ReportRequest request, Channel leader) {}
 
   /// A manager refused this node: its certificate is not valid, or it is no longer a member. The
   /// agent keeps trying.

@@ -35,15 +35,19 @@ public record ContainerRuntimeConfig(
     sockets = List.copyOf(sockets);
   }
 
+  static List<Path> usualSockets() {
+    var socket = System.getenv(SOCKET_VARIABLE);
+    return socket == null || socket.isEmpty() ? SOCKETS : List.of(Path.of(socket));
+  }
+
   /// The usual configuration.
   public static ContainerRuntimeConfig of(Path directory, Path volumes, String daemonId) {
-    var socket = System.getenv(SOCKET_VARIABLE);
     return new ContainerRuntimeConfig(
         directory,
         volumes,
         daemonId,
         LogPolicy.DEFAULT,
-        socket == null || socket.isEmpty() ? SOCKETS : List.of(Path.of(socket)),
+        usualSockets(),
         Path.of(System.getProperty("user.home", "/root"), ".docker", "config.json"));
   }
 }

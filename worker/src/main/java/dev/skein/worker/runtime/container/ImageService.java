@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.OptionalDouble;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -74,12 +75,19 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
   /// Removes unused images if their disk is too full. Call it now and then; it blocks.
   public void relieveDisk() {
     try {
-      if (runtime.hasImages() && runtime.images().records().diskPercent() > pressurePercent) {
+      if (diskPercent().orElse(0) > pressurePercent) {
         inventory().relieve(pressurePercent, clock.instant());
       }
     } catch (IOException e) {
       LOG.warn("cannot look after the disk of images: {}", e.getMessage());
     }
+  }
+
+  /// How full the disk of images is, from 0 to 100; empty on a node without images.
+  public OptionalDouble diskPercent() throws IOException {
+    return runtime.hasImages()
+        ? OptionalDouble.of(runtime.images().records().diskPercent())
+        : OptionalDouble.empty();
   }
 
   private ImageInventory inventory() throws IOException {

@@ -1,0 +1,133 @@
+package dev.skein.node.support;
+
+import static dev.skein.node.support.Findings.skipped;
+/// Reports on this node and, on a manager, gathers the reports of all. It changes nothing and waits
+/// for no quorum. Thread-safe.
+
+import dev.skein.api.LocalNode;
+import dev.skein.api.NodeSupport;
+import dev.skein.proto.v1.CheckupGrpc;
+import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.LocalNodeState;
+import dev.skein.proto.v1.NodeReport;
+import dev.skein.proto.v1.ReportRequest;
+import dev.skein.state.ClusterState;
+import io.grpc.Channel;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+public final class Doctor implements NodeSupport {
+  private static final Logger LOG = LoggerFactory.getLogger(Doctor.class);
+  private static final String NO_MANAGER =
+      "only a running manager sees them: run this command on one as well";
+
+  private final LocalNode node;
+  private final String label;
+  private final Supplier<@Nullable MemberParts> member;
+  private final InstantSource clock;
+  private final Examiner examiner;
+  private final NodeFiles files;
+
+  /// @param member gives null outside a swarm, and while locked; must not block
+  /// @param clock the wall clock
+  public Doctor(
+      LocalNode node,
+      String hostname,
+      Path dataRoot,
+      Supplier<@Nullable MemberParts> member,
+      InstantSource clock,
+      LongSupplier nanoTime) {
+    this.node = node;
+    this.member = member;
+    this.clock = clock;
+    label = Reply.label(hostname);
+    examiner = new Examiner(dataRoot, clock, nanoTime);
+    files = new NodeFiles(node);
+  }
+
+  /// This node's own report. Blocks for eight seconds at most.
+  public NodeReport report(ReportRequest request) {
+    var parts = member.get();
+    var report = NodeReport.newBuilder().setId(request.getId());
+    return request.getFiles()
+        ? report.addAllFiles(files.collect(parts == null ? null : parts.worker())).build()
+        : report.addAllFindings(examiner.examine(node.info(), parts)).build();
+  }
+
+  /// Makes the report that the leader asked for in the session, and sends it. Blocks.
+  public void deliver(ReportRequest request, Channel leader) {
+    try {
+      var report = report(request);
+      var _ = CheckupGrpc.newBlockingStub(leader).withDeadlineAfter(Examiner.LIMIT).deliver(report);
+    } catch (StatusRuntimeException e) {
+      LOG.info("the leader did not take this node's report: {}", Findings.reason(e));
+    }
+  }
+
+  @Override
+  public Diagnosis diagnose() {
+    var cluster = new ArrayList<Finding>();
+    var nodes = new ArrayList<Finding>();
+    replies(false)
+        .forEachOrdered(
+            reply -> {
+              nodes.addAll(reply.findings());
+              if (reply.node().equals(label)) {
+                reply.report().getFindingsList().stream()
+                    .filter(each -> each.getNode().equals(Findings.CLUSTER))
+                    .forEach(cluster::add);
+              }
+            });
+    var state = node.replica();
+    if (state != null) {
+      cluster.addAll(ClusterChecks.of(state, clock.instant()));
+    } else if (isInSwarm()) {
+      cluster.add(skipped("other nodes", NO_MANAGER));
+    }
+    cluster.replaceAll(each -> Reply.printable(Findings.CLUSTER, each));
+    return Diagnosis.newBuilder().addAllFindings(cluster).addAllFindings(nodes).build();
+  }
+
+  @Override
+  public void bundle(NodeSupport.Sink sink) throws IOException, InterruptedException {
+    var state = node.replica();
+    var bundle = new Bundle(state == null ? ClusterState.empty() : state, sink);
+    if (state != null) {
+      bundle.addState();
+    } else if (isInSwarm()) {
+      bundle.add(NodeFiles.missing("state/ and other nodes", NO_MANAGER));
+    }
+    for (var replies = replies(true).iterator(); replies.hasNext(); ) {
+      bundle.addNode(replies.next());
+    }
+    bundle.addFindings(diagnose());
+  }
+
+  private boolean isInSwarm() {
+    return node.info().getLocalNodeState() != LocalNodeState.LOCAL_NODE_STATE_INACTIVE;
+  }
+
+  /// This node's reply and, on a manager, those of all others.
+  private Stream<Reply> replies(boolean wantsFiles) {
+    Supplier<Reply> own =
+        () -> new Reply(label, report(ReportRequest.newBuilder().setFiles(wantsFiles).build()), "");
+    var parts = member.get();
+    if (parts == null || parts.manager() == null) {
+      return Stream.of(own.get());
+    }
+    var others =
+        new Survey(parts.manager(), parts.tls(), wantsFiles)
+            .questions(node.info().getNodeId(), label);
+    return Survey.replies(Stream.concat(Stream.of(own), others));
+  }
+}

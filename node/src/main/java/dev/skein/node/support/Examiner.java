@@ -1,0 +1,124 @@
+package dev.skein.node.support;
+
+import static dev.skein.node.support.Findings.failure;
+import static dev.skein.node.support.Findings.skipped;
+
+import dev.skein.node.identity.Identity;
+import dev.skein.node.identity.NodeTls;
+import dev.skein.proto.v1.DiagnoseRequest;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.LocalNodeInfo;
+import dev.skein.proto.v1.NetworkDoctorGrpc;
+import dev.skein.worker.WorkerNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Gatherers;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the checks of this node. One that hangs or fails becomes a finding. Thread-safe.
+final class Examiner {
+  /// Less than the leader waits for a report.
+  static final Duration LIMIT = Duration.ofSeconds(8);
+
+  private final Path dataRoot;
+  private final InstantSource clock;
+  private final LongSupplier nanoTime;
+  private final Attempts<List<Finding>> attempts =
+      new Attempts<>(
+          LIMIT,
+          (check, reason) ->
+              List.of(
+                  failure(
+                      check,
+                      "the check did not finish: "
+                          + reason
+                          + ". Look at the node's load, \"dmesg\" and the daemon's log.")));
+
+  Examiner(Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
+    this.dataRoot = dataRoot;
+    this.clock = clock;
+    this.nanoTime = nanoTime;
+  }
+
+  /// The findings. Only those about the whole cluster have their node set.
+  ///
+  /// @param member null outside a swarm, and while locked
+  List<Finding> examine(LocalNodeInfo info, @Nullable MemberParts member) {
+    var worker = member == null ? null : member.worker();
+    var checks = new LinkedHashMap<String, Callable<List<Finding>>>();
+    checks.put(
+        "swarm", () -> List.of(MemberChecks.swarm(info, worker != null && worker.isConnected())));
+    if (member != null) {
+      checks.put("certificate", () -> certificates(member.tls().identity()));
+      checks.put("managers", () -> managers(info, member.tls()));
+      var manager = member.manager();
+      if (manager != null) {
+        checks.put(
+            "raft",
+            () ->
+                atOnce(
+                    manager.raft().members(),
+                    peer -> MemberChecks.port(peer.address(), ManagerProbe.connect(peer))));
+      }
+    }
+    checks.put("disk space", () -> List.of(MachineChecks.space(dataRoot)));
+    checks.put("disk fsync", () -> List.of(MachineChecks.fsync(dataRoot, nanoTime)));
+    checks.put("open files", () -> List.of(MachineChecks.openFiles()));
+    checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker));
+    if (worker != null) {
+      checks.put(
+          "image space",
+          () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
+      checks.put("overlay traffic", () -> overlay(worker));
+    }
+    return attempts.run(checks).stream().flatMap(List::stream).toList();
+  }
+
+  private List<Finding> certificates(Identity identity) {
+    var own = identity.certificate();
+    return List.of(
+        MemberChecks.certificate(
+            own.getNotBefore().toInstant(), own.getNotAfter().toInstant(), clock.instant()),
+        Findings.about(
+            Findings.CLUSTER,
+            MemberChecks.root(identity.root().getNotAfter().toInstant(), clock.instant())));
+  }
+
+  private List<Finding> managers(LocalNodeInfo info, NodeTls tls) {
+    var probes =
+        atOnce(info.getRemoteManagersList(), each -> ManagerProbe.of(each.getAddr(), tls, clock));
+    var findings = new ArrayList<Finding>();
+    findings.add(Findings.about(Findings.CLUSTER, MemberChecks.quorum(probes)));
+    findings.add(MemberChecks.clock(probes));
+    probes.forEach(probe -> findings.add(MemberChecks.port(probe.address(), probe.problem())));
+    return findings;
+  }
+
+  /// The findings of `skein network doctor`, except the first: it repeats the capabilities.
+  private static List<Finding> overlay(WorkerNode worker) {
+    var all =
+        NetworkDoctorGrpc.newBlockingStub(worker.local())
+            .diagnose(DiagnoseRequest.getDefaultInstance())
+            .getFindingsList();
+    return all.size() > 1
+        ? all.subList(1, all.size())
+        : List.of(
+            skipped(
+                "overlay traffic",
+                "no task shares a network with another node. On a manager, \"skein doctor"
+                    + " --overlay\" tests with a temporary one."));
+  }
+
+  private static <T, R> List<R> atOnce(List<T> targets, Function<T, R> probe) {
+    return targets.stream()
+        .gather(Gatherers.mapConcurrent(Math.max(1, targets.size()), probe))
+        .toList();
+  }
+}

@@ -1,0 +1,65 @@
+package dev.skein.node.support;
+
+import com.google.protobuf.Empty;
+import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.Times;
+/// What a node learns by calling one manager.
+///
+/// @param address `host:port`
+/// @param pong null without an answer
+/// @param ahead how far this node's clock is surely ahead of the manager's; negative if behind
+/// @param problem why there is no answer; empty also if the manager is too old to know the call
+import dev.skein.node.identity.NodeTls;
+import dev.skein.proto.v1.CheckupGrpc;
+import dev.skein.proto.v1.Pong;
+import dev.skein.state.ratis.RaftMember;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String problem) {
+  private static final int SECONDS = 5;
+
+  /// Calls on a new connection: a firewall may let only established ones pass. Blocks.
+  static ManagerProbe of(String address, NodeTls tls, InstantSource clock) {
+    try (var channels = new ManagerChannels(tls.channelCredentials())) {
+      var manager =
+          CheckupGrpc.newBlockingStub(channels.to(address))
+              .withDeadlineAfter(SECONDS, TimeUnit.SECONDS);
+      // The first call includes the handshake, which would blur the time.
+      var _ = manager.ping(Empty.getDefaultInstance());
+      var before = clock.instant();
+      var pong = manager.ping(Empty.getDefaultInstance());
+      return new ManagerProbe(
+          address, pong, ahead(before, Times.instant(pong.getTime()), clock.instant()), "");
+    } catch (StatusRuntimeException e) {
+      var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
+      return new ManagerProbe(address, null, Duration.ZERO, old ? "" : Findings.reason(e));
+    }
+  }
+
+  /// The manager read its clock at some time during the call, so a slow call is no difference.
+  static Duration ahead(Instant before, Instant theirs, Instant after) {
+    if (theirs.isBefore(before)) {
+      return Duration.between(theirs, before);
+    }
+    return theirs.isAfter(after) ? Duration.between(theirs, after) : Duration.ZERO;
+  }
+
+  /// Why a manager's Raft port takes no connection; empty if it does. Blocks.
+  static String connect(RaftMember member) {
+    try (var socket = new Socket()) {
+      socket.connect(new InetSocketAddress(member.host(), member.port()), SECONDS * 1000);
+      return "";
+    } catch (IOException e) {
+      return Findings.reason(e);
+    }
+  }
+}

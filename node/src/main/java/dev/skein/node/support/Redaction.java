@@ -1,0 +1,172 @@
+package dev.skein.node.support;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MapEntry;
+import com.google.protobuf.Message;
+import dev.skein.model.support.Scrubber;
+import java.util.List;
+import java.util.Set;
+/// Copies messages without their secrets. Numbers, times and enums stay. Texts and bytes stay only
+/// if they are listed here, so a new field is withheld until somebody decides otherwise.
+///
+/// Thread-safe.
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+final class Redaction {
+  /// Ids, names and addresses: each line has a message and its fields.
+  static final Set<String> SHOWN =
+      fields(
+          """
+          Capability name
+          Cluster id default_addr_pool
+          ClusterSpec name
+          Config id
+          ConfigReference config_id config_name
+          ConfigSpec name
+          ContainerNetwork container_id target names
+          ContainerSpec image hostname dir user groups stop_signal capability_add capability_drop
+          ContainerStatus container_id
+          DiscreteGenericResource kind
+          DriverConfig name
+          EngineDescription engine_version
+          FileTarget name uid gid
+          Ipam driver
+          IpamConfig subnet ip_range gateway
+          LocalNodeInfo node_id node_addr cluster_id
+          ManagerStatus addr raft_addr raft_id
+          MountSpec source target
+          Move task_id service_id from_node_id to_node_id
+          NamedGenericResource kind
+          Network id
+          NetworkAttachment network_id addresses
+          NetworkAttachmentConfig target aliases
+          NetworkSpec name driver
+          Node id
+          NodeDescription hostname data_path_addr
+          NodeSpec name
+          NodeStatus addr
+          Placement constraints
+          Platform architecture os
+          PortConfig name task_addr
+          Rearrangement id emptied_node_ids
+          RemoteManager node_id addr
+          Schedule expression timezone
+          SecretReference secret_id secret_name
+          Service id
+          ServiceSpec name
+          SpreadPreference spread_descriptor
+          Task id service_id node_id moved_from
+          TaskSpec runtime
+          Ulimit name
+          VirtualIp network_id addr
+          VolumeClaim service volume
+          """);
+
+  /// Skein's own sentences. They may quote a withheld value, so they are scrubbed.
+  static final Set<String> SCRUBBED =
+      fields(
+          """
+          AutoscaleStatus message
+          Capability reason
+          ContainerAttachment refusal
+          LocalNodeInfo error
+          Node manager_problem
+          NodeStatus message
+          Rearrangement message
+          TaskStatus message err
+          UpdateStatus message
+          """);
+
+  /// Maps and lists of `NAME=value` that keep their names.
+  static final Set<String> NAMES_ONLY =
+      fields(
+          """
+          ContainerSpec env labels sysctls
+          DriverConfig options
+          EngineDescription labels
+          NetworkSpec labels options
+          NodeSpec labels
+          ServiceSpec labels
+          """);
+
+  /// The rest of such an error is the application's output, which may hold anything.
+  private static final Pattern HEALTH_OUTPUT =
+      Pattern.compile("(?s)(health check failed[^:]{0,40}: ).*");
+
+  /// How much of each value the scrubber learns, which bounds its memory.
+  private static final int LEARNT_MAX = 4096;
+
+  private final Scrubber scrubber = new Scrubber();
+
+  /// @param known the objects whose withheld values must not appear in free text either
+  Redaction(Iterable<? extends Message> known) {
+    known.forEach(object -> learn(object, ""));
+  }
+
+  private static Set<String> fields(String table) {
+    return table
+        .lines()
+        .map(line -> List.of(line.split(" ")))
+        .flatMap(
+            words ->
+                words.stream().skip(1).map(field -> "skein.v1." + words.getFirst() + "." + field))
+        .collect(Collectors.toUnmodifiableSet());
+  }
+
+  private void learn(Object value, String field) {
+    switch (value) {
+      case List<?> list -> list.forEach(each -> learn(each, field));
+      case MapEntry<?, ?> entry -> learn(entry.getValue(), "");
+      case Message message ->
+          message.getAllFields().forEach((inner, each) -> learn(each, inner.getFullName()));
+      case ByteString bytes ->
+          learn(bytes.substring(0, Math.min(bytes.size(), LEARNT_MAX)).toStringUtf8(), "");
+      case String text when !SHOWN.contains(field) && !SCRUBBED.contains(field) -> {
+        var from = nameLength(text, field);
+        scrubber.learn(text.substring(from, Math.min(text.length(), from + LEARNT_MAX)));
+      }
+      default -> {}
+    }
+  }
+
+  /// Free text without the withheld values.
+  String scrub(String text) {
+    return scrubber.scrub(text);
+  }
+
+  /// A copy for strangers' eyes.
+  Message apply(Message message) {
+    var copy = message.newBuilderForType();
+    message
+        .getAllFields()
+        .forEach(
+            (field, value) -> {
+              if (!field.isMapField() || NAMES_ONLY.contains(field.getFullName())) {
+                copy.setField(field, redacted(value, field.getFullName()));
+              }
+            });
+    return copy.build();
+  }
+
+  private Object redacted(Object value, String field) {
+    return switch (value) {
+      case List<?> list -> list.stream().map(each -> redacted(each, field)).toList();
+      case MapEntry<?, ?> entry ->
+          entry.toBuilder()
+              .setField(entry.getDescriptorForType().findFieldByName("value"), Scrubber.REDACTED)
+              .build();
+      case Message message -> apply(message);
+      case ByteString _ -> ByteString.EMPTY;
+      case String text when SHOWN.contains(field) -> text;
+      case String text when SCRUBBED.contains(field) ->
+          scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + Scrubber.REDACTED));
+      case String text -> text.substring(0, nameLength(text, field)) + Scrubber.REDACTED;
+      default -> value;
+    };
+  }
+
+  private static int nameLength(String text, String field) {
+    return NAMES_ONLY.contains(field) ? text.indexOf('=') + 1 : 0;
+  }
+}

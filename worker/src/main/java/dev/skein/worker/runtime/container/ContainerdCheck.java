@@ -1,0 +1,21 @@
+package dev.skein.worker.runtime.container;
+
+import dev.skein.proto.v1.Capability;
+
+/// Tries containerd for a node that has no runtime yet.
+
+public final class ContainerdCheck {
+  private ContainerdCheck() {}
+
+  /// Whether this machine could run containers. Blocks for some seconds at most.
+  public static Capability capability() {
+    try (var engine = new Engine(ContainerRuntimeConfig.usualSockets(), "skein")) {
+      var missing = engine.missing();
+      return Capability.newBuilder()
+          .setName(ContainerRuntime.NAME)
+          .setAvailable(missing.isEmpty())
+          .setReason(missing)
+          .build();
+    }
+  }
+}

@@ -6,7 +6,6 @@ import java.io.IOException;
 
 /// Looks at this node in any state and, from a manager, at all others. Thread-safe. Calls block for
 /// a bounded time, whatever hangs.
-
 public interface NodeSupport {
   /// The findings of `skein doctor`.
   Diagnosis diagnose();

@@ -37,7 +37,7 @@ public final class Daemon implements AutoCloseable {
     try {
       var workers = new LocalWorkers(options, files, openFiles, version);
       var control = new SwitchedChannel();
-      node = new NodeLifecycle(options, files, workers, control, audit, random, die);
+      node = new NodeLifecycle(options, version, files, workers, control, audit, random, die);
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
               .withMetrics(options.metrics())
@@ -50,7 +50,7 @@ public final class Daemon implements AutoCloseable {
                 tls == null ? config : config.withTls(tls),
                 control,
                 node,
-                new NodeMonitor(node, audit, options, version),
+                node.monitor(),
                 SystemClock.WALL,
                 random);
         workers.listening();

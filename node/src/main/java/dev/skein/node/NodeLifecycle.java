@@ -62,6 +62,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private final AuditLog audit;
   private final SecureRandom random;
   private final Runnable die;
+  private final NodeMonitor monitor;
   private final ExecutorService thread =
       Executors.newSingleThreadExecutor(
           Thread.ofPlatform().daemon().name("node-lifecycle").factory());
@@ -78,6 +79,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
 
   NodeLifecycle(
       DaemonOptions options,
+      String version,
       DaemonFiles files,
       LocalWorkers workers,
       SwitchedChannel control,
@@ -91,6 +93,11 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     this.audit = audit;
     this.random = random;
     this.die = die;
+    monitor = new NodeMonitor(this, audit, options, version);
+  }
+
+  NodeMonitor monitor() {
+    return monitor;
   }
 
   /// Restores this node's former membership.
@@ -219,6 +226,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       doctor =
           new Doctor(
               this,
+              monitor,
               options.hostname(),
               files.root(),
               this::parts,

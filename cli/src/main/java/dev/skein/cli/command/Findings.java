@@ -10,9 +10,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
-/// The findings of `skein doctor` and `skein network doctor`, for printing.
 import org.jspecify.annotations.Nullable;
 
+/// The findings of `skein doctor` and `skein network doctor`, for printing.
 final class Findings {
   static final String FAILED = "FAILED";
   static final String WARNING = "WARNING";

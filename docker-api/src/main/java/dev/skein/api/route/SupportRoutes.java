@@ -1,7 +1,6 @@
 package dev.skein.api.route;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-/// `/skein/v1/doctor` and `/skein/v1/support-bundle`. Every daemon answers, in any state.
 
 import dev.skein.api.LocalNode;
 import dev.skein.api.http.Response;
@@ -11,6 +10,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 
+/// `/skein/v1/doctor` and `/skein/v1/support-bundle`. Every daemon answers, in any state.
 final class SupportRoutes {
   private final LocalNode node;
 

@@ -2,9 +2,9 @@ package dev.skein.manager.support;
 
 import com.google.protobuf.Empty;
 import dev.skein.manager.auth.Caller;
+import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.model.Times;
-/// Serves the nodes that check themselves. It needs no quorum. Thread-safe.
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.Pong;
@@ -13,6 +13,7 @@ import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.time.InstantSource;
 
+/// Serves the nodes that check themselves. It needs no quorum. Thread-safe.
 public final class CheckupService extends CheckupGrpc.CheckupImplBase {
   private final RaftNode raft;
   private final ReportBroker reports;
@@ -28,7 +29,7 @@ public final class CheckupService extends CheckupGrpc.CheckupImplBase {
   @Override
   public void ping(Empty request, StreamObserver<Pong> caller) {
     var pong =
-        Pong.newBuilder().setIndex(raft.appliedIndex()).setKnowsLeader(raft.leader().isPresent());
+        Pong.newBuilder().setIndex(raft.appliedIndex()).setKnowsLeader(RaftMetrics.hasLeader(raft));
     if (raft.isLeader()) {
       var peers = raft.peers();
       var heard = peers.stream().filter(peer -> Boolean.TRUE.equals(peer.reachable())).count();

@@ -16,10 +16,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-/// Gets a node's report for a manager. Workers don't listen, so the leader asks in the node's
-/// session, and only that node may answer, once. Thread-safe.
 import java.util.function.Function;
 
+/// Gets a node's report for a manager. Workers don't listen, so the leader asks in the node's
+/// session, and only that node may answer, once. Thread-safe.
 public final class ReportBroker extends ReportsGrpc.ReportsImplBase {
   private record Question(String nodeId, String id) {}
 
@@ -46,7 +46,7 @@ public final class ReportBroker extends ReportsGrpc.ReportsImplBase {
     Answer.to(caller, () -> request.getNodeId().equals(nodeId) ? own.apply(request) : ask(request));
   }
 
-  private NodeReport ask(ReportRequest request) throws StatusException, InterruptedException {
+  NodeReport ask(ReportRequest request) throws StatusException, InterruptedException {
     var question = new Question(request.getNodeId(), ids.next());
     var message =
         DispatcherMessage.newBuilder().setReportRequest(request.toBuilder().setId(question.id()));

@@ -13,10 +13,10 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-/// Runs work that may hang for ever, such as a write to a frozen disk. Callers share the work that
-/// is under way, so each name costs one thread at most. Thread-safe.
 import java.util.function.BiFunction;
 
+/// Runs work that may hang for ever, such as a write to a frozen disk. Callers share the work that
+/// is under way, so each name costs one thread at most. Thread-safe.
 final class Attempts<T> {
   private final Map<String, Future<T>> running = new ConcurrentHashMap<>();
   private final Duration limit;

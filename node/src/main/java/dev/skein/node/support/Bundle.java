@@ -3,14 +3,14 @@ package dev.skein.node.support;
 import com.google.protobuf.Message;
 import dev.skein.api.NodeSupport;
 import dev.skein.api.json.ProtoJson;
-/// The files of one support bundle, on their way out. Takes the secrets out and bounds the size.
-/// Not thread-safe.
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.io.IOException;
 
+/// The files of one support bundle, on their way out. Takes the secrets out and bounds the size.
+/// Not thread-safe.
 final class Bundle {
   private static final int KIND_CHARS_MAX = 8 << 20;
   private static final int CHARS_MAX = 256 << 20;

@@ -1,14 +1,17 @@
 package dev.skein.node.support;
 
+import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
-/// Judges the replicated state. Pure.
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.explain.ServiceExplanation;
 import dev.skein.model.Features;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.state.ClusterState;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,8 +19,13 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
+/// Judges the replicated state. Pure.
 final class ClusterChecks {
   private static final int NAMES_MAX = 10;
+  private static final Duration BACKUP_LATE = Duration.ofMinutes(15);
+
+  /// A weekly schedule passes.
+  private static final Duration BACKUP_OLD = Duration.ofDays(8);
 
   private ClusterChecks() {}
 
@@ -26,7 +34,8 @@ final class ClusterChecks {
     if (cluster == null) {
       return List.of(skipped("state", "this manager has not loaded the cluster's state yet"));
     }
-    var findings = new ArrayList<>(List.of(versions(state), services(state, now)));
+    var findings =
+        new ArrayList<>(List.of(versions(state), services(state, now), backup(cluster, now)));
     if (cluster.hasRootRotation()) {
       findings.add(
           warning(
@@ -34,6 +43,30 @@ final class ClusterChecks {
               "it waits for every node. Start or remove the nodes that are down."));
     }
     return findings;
+  }
+
+  static Finding backup(Cluster cluster, Instant now) {
+    if (!cluster.getSpec().hasBackup()) {
+      return warning(
+          "backup", "none is scheduled. See --backup-schedule in \"skein swarm update --help\".");
+    }
+    var status = cluster.getBackupStatus();
+    var age = Duration.between(Times.instant(status.getLastSuccessAt()), now);
+    var seen =
+        status.hasLastSuccessAt()
+            ? "the last good one is %d h %d min old (%s on %s)"
+                .formatted(age.toHours(), age.toMinutesPart(), status.getFile(), status.getNode())
+            : "none has succeeded yet";
+    var advice = ". Make one now with \"skein swarm backup FILE\".";
+    if (!status.getError().isEmpty()) {
+      return failure("backup", seen + "; the last attempt failed: " + status.getError() + advice);
+    }
+    if (status.hasNextAt() && now.isAfter(Times.instant(status.getNextAt()).plus(BACKUP_LATE))) {
+      return failure("backup", seen + "; the next is overdue: look at the leader's log" + advice);
+    }
+    return status.hasLastSuccessAt() && age.compareTo(BACKUP_OLD) < 0
+        ? ok("backup", seen)
+        : warning("backup", seen + advice);
   }
 
   private static Finding versions(ClusterState state) {

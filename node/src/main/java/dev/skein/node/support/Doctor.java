@@ -1,10 +1,9 @@
 package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.skipped;
-/// Reports on this node and, on a manager, gathers the reports of all. It changes nothing and waits
-/// for no quorum. Thread-safe.
 
 import dev.skein.api.LocalNode;
+import dev.skein.api.Monitor;
 import dev.skein.api.NodeSupport;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
@@ -26,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/// Reports on this node and, on a manager, gathers the reports of all. It changes nothing and waits
+/// for no quorum. Thread-safe.
 public final class Doctor implements NodeSupport {
   private static final Logger LOG = LoggerFactory.getLogger(Doctor.class);
   private static final String NO_MANAGER =
@@ -42,6 +43,7 @@ public final class Doctor implements NodeSupport {
   /// @param clock the wall clock
   public Doctor(
       LocalNode node,
+      Monitor monitor,
       String hostname,
       Path dataRoot,
       Supplier<@Nullable MemberParts> member,
@@ -51,8 +53,8 @@ public final class Doctor implements NodeSupport {
     this.member = member;
     this.clock = clock;
     label = Reply.label(hostname);
-    examiner = new Examiner(dataRoot, clock, nanoTime);
-    files = new NodeFiles(node);
+    examiner = new Examiner(monitor, dataRoot, clock, nanoTime);
+    files = new NodeFiles(node, monitor);
   }
 
   /// This node's own report. Blocks for eight seconds at most.

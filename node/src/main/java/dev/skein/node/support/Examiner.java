@@ -1,8 +1,10 @@
 package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.failure;
+import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 
+import dev.skein.api.Monitor;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.DiagnoseRequest;
@@ -27,6 +29,7 @@ final class Examiner {
   /// Less than the leader waits for a report.
   static final Duration LIMIT = Duration.ofSeconds(8);
 
+  private final Monitor monitor;
   private final Path dataRoot;
   private final InstantSource clock;
   private final LongSupplier nanoTime;
@@ -41,7 +44,8 @@ final class Examiner {
                           + reason
                           + ". Look at the node's load, \"dmesg\" and the daemon's log.")));
 
-  Examiner(Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
+  Examiner(Monitor monitor, Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
+    this.monitor = monitor;
     this.dataRoot = dataRoot;
     this.clock = clock;
     this.nanoTime = nanoTime;
@@ -73,12 +77,18 @@ final class Examiner {
     checks.put("open files", () -> List.of(MachineChecks.openFiles()));
     checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker));
     if (worker != null) {
+      checks.put("agent", () -> monitor.liveness().stream().map(Examiner::finding).toList());
       checks.put(
           "image space",
           () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
       checks.put("overlay traffic", () -> overlay(worker));
     }
     return attempts.run(checks).stream().flatMap(List::stream).toList();
+  }
+
+  private static Finding finding(Monitor.Check check) {
+    var problem = check.problem();
+    return problem == null ? ok(check.name(), "works") : failure(check.name(), problem);
   }
 
   private List<Finding> certificates(Identity identity) {

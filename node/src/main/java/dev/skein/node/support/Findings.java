@@ -8,7 +8,6 @@ import java.util.Objects;
 import java.util.concurrent.TimeoutException;
 
 /// Makes findings. A detail says what was seen and, unless all is well, what to do.
-
 final class Findings {
   /// The node of findings about the whole cluster. No node's label has parentheses.
   static final String CLUSTER = "(cluster)";

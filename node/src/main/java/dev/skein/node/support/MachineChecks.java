@@ -3,7 +3,6 @@ package dev.skein.node.support;
 import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.warning;
-/// Checks this machine: its disks, its open files and what its kernel and containerd can do.
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.model.Defaults;
@@ -29,6 +28,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// Checks this machine: its disks, its open files and what its kernel and containerd can do.
 final class MachineChecks {
   private static final long MIB = 1 << 20;
   private static final long FREE_BYTES_MIN = 64 * MIB;

@@ -3,12 +3,6 @@ package dev.skein.node.support;
 import com.google.protobuf.Empty;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Times;
-/// What a node learns by calling one manager.
-///
-/// @param address `host:port`
-/// @param pong null without an answer
-/// @param ahead how far this node's clock is surely ahead of the manager's; negative if behind
-/// @param problem why there is no answer; empty also if the manager is too old to know the call
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Pong;
@@ -24,6 +18,12 @@ import java.time.InstantSource;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
+/// What a node learns by calling one manager.
+///
+/// @param address `host:port`
+/// @param pong null without an answer
+/// @param ahead how far this node's clock is surely ahead of the manager's; negative if behind
+/// @param problem why there is no answer; empty also if the manager is too old to know the call
 record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String problem) {
   private static final int SECONDS = 5;
 

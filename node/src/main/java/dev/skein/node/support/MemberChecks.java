@@ -3,7 +3,6 @@ package dev.skein.node.support;
 import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
-/// Judges a node's place in its swarm. Pure.
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.plan.Wait;
@@ -16,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
+/// Judges a node's place in its swarm. Pure.
 final class MemberChecks {
   private static final Duration CLOCK_WARNING = Duration.ofSeconds(1);
 

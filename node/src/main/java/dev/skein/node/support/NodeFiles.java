@@ -1,11 +1,11 @@
 package dev.skein.node.support;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-/// Collects this node's files for a support bundle. Thread-safe.
 
 import com.google.gson.JsonObject;
 import com.sun.management.HotSpotDiagnosticMXBean;
 import dev.skein.api.LocalNode;
+import dev.skein.api.Monitor;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.support.DaemonLog;
 import dev.skein.proto.v1.BundleFile;
@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 
+/// Collects this node's files for a support bundle. Thread-safe.
 final class NodeFiles {
   static final String LOG = "daemon.log";
 
@@ -32,10 +33,12 @@ final class NodeFiles {
   static final int BYTES_MAX = 1 << 20;
 
   private final LocalNode node;
+  private final Monitor monitor;
   private final Attempts<BundleFile> attempts = new Attempts<>(Examiner.LIMIT, NodeFiles::missing);
 
-  NodeFiles(LocalNode node) {
+  NodeFiles(LocalNode node, Monitor monitor) {
     this.node = node;
+    this.monitor = monitor;
   }
 
   static BundleFile missing(String name, String reason) {
@@ -58,7 +61,7 @@ final class NodeFiles {
             LOG,
             NodeFiles::log,
             "metrics.txt",
-            () -> "METRICS",
+            monitor::metrics,
             "threads.txt",
             NodeFiles::threads,
             "node.json",

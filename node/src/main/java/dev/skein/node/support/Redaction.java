@@ -6,18 +6,20 @@ import com.google.protobuf.Message;
 import dev.skein.model.support.Scrubber;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
 /// Copies messages without their secrets. Numbers, times and enums stay. Texts and bytes stay only
 /// if they are listed here, so a new field is withheld until somebody decides otherwise.
 ///
 /// Thread-safe.
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-
 final class Redaction {
   /// Ids, names and addresses: each line has a message and its fields.
   static final Set<String> SHOWN =
       fields(
           """
+          BackupConfig schedule directory secret
+          BackupStatus file node
           Capability name
           Cluster id default_addr_pool
           ClusterSpec name
@@ -37,7 +39,6 @@ final class Redaction {
           ManagerStatus addr raft_addr raft_id
           MountSpec source target
           Move task_id service_id from_node_id to_node_id
-          NamedGenericResource kind
           Network id
           NetworkAttachment network_id addresses
           NetworkAttachmentConfig target aliases
@@ -68,6 +69,7 @@ final class Redaction {
       fields(
           """
           AutoscaleStatus message
+          BackupStatus error
           Capability reason
           ContainerAttachment refusal
           LocalNodeInfo error

@@ -2,10 +2,6 @@ package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.skipped;
-/// One node's report, as far as it can be trusted: a node speaks only of itself, and within bounds.
-///
-/// @param node its label, unique and safe in a path
-/// @param problem why there is no report; empty if there is one
 
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -16,6 +12,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Pattern;
 
+/// One node's report, as far as it can be trusted: a node speaks only of itself, and within bounds.
+///
+/// @param node its label, unique and safe in a path
+/// @param problem why there is no report; empty if there is one
 record Reply(String node, NodeReport report, String problem) {
   static final int FINDINGS_MAX = 500;
   static final int LINE_CHARS_MAX = 1000;

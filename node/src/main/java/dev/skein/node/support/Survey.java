@@ -1,6 +1,7 @@
 package dev.skein.node.support;
 
 import dev.skein.manager.ManagerNode;
+import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.Node;
@@ -66,7 +67,7 @@ final class Survey {
   }
 
   private Reply ask(Node node, String label) {
-    if (!node.hasManagerStatus() && manager.raft().leader().isEmpty()) {
+    if (!node.hasManagerStatus() && !RaftMetrics.hasLeader(manager.raft())) {
       return new Reply(label, NodeReport.getDefaultInstance(), "only a leader can ask workers");
     }
     try (var channels = new ManagerChannels(tls.channelCredentials())) {

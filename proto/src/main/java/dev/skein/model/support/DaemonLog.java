@@ -1,7 +1,6 @@
 package dev.skein.model.support;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-/// Reads the end of a daemon's log, including earlier runs. Calls block.
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -9,6 +8,7 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
+/// Reads the end of a daemon's log, including earlier runs. Calls block.
 public final class DaemonLog {
   private static final int BYTES_MAX = 1 << 20;
   private static final int JOURNAL_LINES = 5000;

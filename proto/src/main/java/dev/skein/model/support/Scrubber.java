@@ -3,10 +3,10 @@ package dev.skein.model.support;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.Set;
-/// Takes secrets out of free text, such as logs and error messages: the values that it has learnt,
-/// and all that looks like a token, key or password. Thread-safe once it has stopped learning.
 import java.util.regex.Pattern;
 
+/// Takes secrets out of free text, such as logs and error messages: the values that it has learnt,
+/// and all that looks like a token, key or password. Thread-safe once it has stopped learning.
 public final class Scrubber {
   /// Stands for a value that was taken out.
   public static final String REDACTED = "[redacted]";

@@ -3,7 +3,6 @@ package dev.skein.worker.runtime.container;
 import dev.skein.proto.v1.Capability;
 
 /// Tries containerd for a node that has no runtime yet.
-
 public final class ContainerdCheck {
   private ContainerdCheck() {}
 

@@ -1,0 +1,95 @@
+package dev.skein.node.support;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.Diagnosis.Severity;
+import dev.skein.proto.v1.Pong;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ChecksTest {
+  private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");
+  private static final ManagerProbe SILENT = new ManagerProbe("s", null, Duration.ZERO, "refused");
+
+  private static ManagerProbe probe(Pong.Builder pong, int secondsAhead) {
+    return new ManagerProbe("m", pong.build(), Duration.ofSeconds(secondsAhead), "");
+  }
+
+  private static String result(Finding finding) {
+    return finding.getPassed()
+        ? "ok"
+        : finding.getSeverity() == Severity.SEVERITY_WARNING ? "warning" : "failure";
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,1,warning", "2,2,warning", "3,3,ok", "3,2,failure", "5,4,failure", "3,1,failure"})
+  void aQuorumNeedsAllManagersAndOneToSpare(int members, int heard, String expected) {
+    var leader = probe(Pong.newBuilder().setMembers(members).setMembersHeard(heard), 0);
+    assertThat(result(MemberChecks.quorum(List.of(leader)))).isEqualTo(expected);
+  }
+
+  @Test
+  void onlyAMinorityWithoutALeaderIsToldOfForcingANewCluster() {
+    var alone = probe(Pong.newBuilder(), 0);
+    var led = probe(Pong.newBuilder().setKnowsLeader(true), 0);
+    assertThat(MemberChecks.quorum(List.of(alone, SILENT, SILENT)).getDetail()).contains("--force");
+    for (var probes :
+        List.of(List.of(alone, alone, SILENT), List.of(led, SILENT, SILENT), List.of(SILENT))) {
+      assertThat(MemberChecks.quorum(probes).getDetail()).doesNotContain("--force");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0,0,-99,ok", "0,5,5,warning", "0,-99,-99,failure"})
+  void aClockIsComparedWithMostManagers(int a, int b, int c, String expected) {
+    var probes = Stream.of(a, b, c).map(ahead -> probe(Pong.newBuilder(), ahead)).toList();
+    assertThat(result(MemberChecks.clock(probes))).isEqualTo(expected);
+  }
+
+  @Test
+  void aSlowCallIsNoWrongClock() {
+    assertThat(ManagerProbe.ahead(NOW, NOW.plusSeconds(1), NOW.plusSeconds(5))).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"-1,failure", "80,ok", "91,warning", "101,failure"})
+  void aCertificateMustBeRenewedInTime(int age, String expected) {
+    assertThat(result(MemberChecks.certificate(NOW, NOW.plusSeconds(100), NOW.plusSeconds(age))))
+        .isEqualTo(expected);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,1,'',ok", "9,1,'',warning", "2,-1,'',failure", "1,1,no space,failure"})
+  void backupsMustBeRecentAndGoOn(int daysOld, int daysToNext, String error, String expected) {
+    var cluster = Cluster.newBuilder();
+    cluster.getSpecBuilder().getBackupBuilder().setSchedule("@daily");
+    cluster
+        .getBackupStatusBuilder()
+        .setError(error)
+        .setLastSuccessAt(Times.timestamp(NOW.minus(Duration.ofDays(daysOld))))
+        .setNextAt(Times.timestamp(NOW.plus(Duration.ofDays(daysToNext))));
+    assertThat(result(ClusterChecks.backup(cluster.build(), NOW))).isEqualTo(expected);
+  }
+
+  @Test
+  void aHangingCheckIsReportedAndNotStartedAgain() {
+    var attempts = new Attempts<String>(Duration.ofMillis(50), (_, reason) -> reason);
+    var disk = new CompletableFuture<String>();
+    try {
+      assertThat(attempts.run(Map.of("disk", disk::get))).containsExactly("no answer in time");
+      assertThat(attempts.run(Map.of("disk", () -> "again"))).containsExactly("no answer in time");
+    } finally {
+      disk.complete("");
+    }
+  }
+}

@@ -1,12 +1,12 @@
 package dev.skein.node;
 
+import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.api.ApiException;
 import dev.skein.api.LocalNode;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.support.Doctor;
-import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -74,16 +74,13 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   // Whether a retry of #follow is scheduled. Lifecycle thread only.
   private boolean retrying;
 
-  // Made when it is first needed. Guarded by this.
-  private @Nullable Doctor doctor;
-
   NodeLifecycle(
       DaemonOptions options,
       String version,
       DaemonFiles files,
       LocalWorkers workers,
       SwitchedChannel control,
-      AuditLog audit,
+      FileAuditLog audit,
       SecureRandom random,
       Runnable die) {
     this.options = options;
@@ -221,24 +218,8 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   }
 
   @Override
-  public synchronized Doctor support() {
-    if (doctor == null) {
-      doctor =
-          new Doctor(
-              this,
-              monitor,
-              options.hostname(),
-              files.root(),
-              this::parts,
-              SystemClock.WALL,
-              SystemClock.NANOS);
-    }
-    return doctor;
-  }
-
-  private @Nullable MemberParts parts() {
-    var present = member;
-    return present == null ? null : present.parts();
+  public Doctor support() {
+    return monitor.doctor();
   }
 
   // ---- init

@@ -1,11 +1,15 @@
 package dev.skein.node;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.skein.api.Monitor;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.member.RaftMetrics;
 import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.monitor.ProcessMetrics;
 import dev.skein.node.monitor.Scrape;
+import dev.skein.node.support.Doctor;
+import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
@@ -15,6 +19,7 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /// This daemon's metrics, health checks and audit log, in or out of a swarm. Thread-safe.
@@ -26,6 +31,7 @@ final class NodeMonitor implements Monitor {
   private final FileAuditLog audit;
   private final DaemonOptions options;
   private final String version;
+  private final AtomicReference<@Nullable Doctor> doctor = new AtomicReference<>();
 
   NodeMonitor(NodeLifecycle node, FileAuditLog audit, DaemonOptions options, String version) {
     this.node = node;
@@ -44,6 +50,28 @@ final class NodeMonitor implements Monitor {
     var member = node.member();
     var manager = member == null ? null : member.manager().running();
     return manager == null ? audit.read(query) : manager.auditTrail().gather(query);
+  }
+
+  /// Made when it is first needed. It takes no lock, because a scrape may hang.
+  Doctor doctor() {
+    if (doctor.get() == null) {
+      doctor.compareAndSet(
+          null,
+          new Doctor(
+              node,
+              this,
+              options.hostname(),
+              options.dataRoot(),
+              this::parts,
+              SystemClock.WALL,
+              SystemClock.NANOS));
+    }
+    return requireNonNull(doctor.get());
+  }
+
+  private @Nullable MemberParts parts() {
+    var member = node.member();
+    return member == null ? null : member.parts();
   }
 
   /// One scrape at a time, so that many clients can't take all processors.

@@ -1,11 +1,11 @@
 package dev.skein.node;
 
-import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.api.ApiException;
 import dev.skein.api.LocalNode;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.model.monitor.AuditLog;
 import dev.skein.node.identity.Identity;
+import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.support.Doctor;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;

@@ -49,7 +49,7 @@ final class ExecCommand {
     List<Integer> size = tty ? Terminal.size() : List.of();
     String exec;
     try (EngineClient client = context.client();
-        Terminal _ = tty && interactive ? new Terminal() : null) {
+        Terminal _ = tty && interactive ? Terminal.raw() : null) {
       String create = Query.of("/skein/v1/services", target).path("/exec").toString();
       exec = "/exec/" + Json.text(client.post(create, config(context, arguments, size)), "Id");
       EngineClient.Duplex streams = client.duplex(exec + "/start");

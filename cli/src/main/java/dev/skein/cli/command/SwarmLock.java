@@ -5,7 +5,6 @@ import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
-import java.io.Console;
 import java.io.IOException;
 
 /// `skein swarm unlock` and `unlock-key`
@@ -34,20 +33,24 @@ final class SwarmLock {
           state.equals("inactive") ? "This node is not part of a swarm" : "swarm is not locked");
     }
     JsonObject request = new JsonObject();
-    request.addProperty("UnlockKey", readKey());
+    request.addProperty("UnlockKey", readKey(context));
     try (EngineClient client = context.client()) {
       client.post("/swarm/unlock", request);
     }
     return ExitCode.SUCCESS;
   }
 
-  @SuppressWarnings("SystemConsoleNull") // Since Java 25 it is null again without a terminal.
-  private static String readKey() throws IOException {
-    Console console = System.console();
-    if (console != null) {
-      char[] typed = console.readPassword("Enter unlock key: ");
-      return typed == null ? "" : new String(typed);
+  private static String readKey(CommandContext context) throws IOException {
+    try (Terminal terminal = Terminal.withoutEcho()) {
+      if (terminal != null) {
+        context.err().print("Enter unlock key: ");
+        context.err().flush();
+      }
+      return readLine();
     }
+  }
+
+  private static String readLine() throws IOException {
     StringBuilder line = new StringBuilder();
     for (int c = System.in.read();
         c >= 0 && c != '\n' && line.length() < LINE_MAX;

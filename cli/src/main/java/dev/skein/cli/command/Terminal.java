@@ -7,21 +7,35 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/// The terminal on standard input, in raw mode: every key goes to the reader, also `^C`. Closing
-/// restores it, and so does a signal that ends the program. It uses `stty`, which starts faster
-/// than native calls link.
+/// The terminal on standard input, in another mode. Closing restores it, and so does a signal that
+/// ends the program. It uses `stty`, which starts faster than native calls link.
 final class Terminal implements AutoCloseable {
   private final String saved;
 
+  private Terminal(String saved, String... mode) throws IOException {
+    this.saved = saved;
+    Runtime.getRuntime().addShutdownHook(new Thread(this::close));
+    stty(mode);
+  }
+
+  /// Sends every key to the reader, also `^C`.
+  ///
   /// @throws FailureException if standard input is no terminal
-  Terminal() throws IOException {
-    saved = stty("-g");
+  static Terminal raw() throws IOException {
+    String saved = stty("-g");
     if (saved.isEmpty()) {
       throw new FailureException("the input device is not a TTY: leave out -t");
     }
-    Runtime.getRuntime().addShutdownHook(new Thread(this::close));
-    stty("raw", "-echo", "-iexten");
+    return new Terminal(saved, "raw", "-echo", "-iexten");
+  }
+
+  /// Hides what the user types, except the end of a line; null if standard input is no terminal.
+  /// Unlike [java.io.Console], it also works when standard output is redirected.
+  static @Nullable Terminal withoutEcho() throws IOException {
+    String saved = stty("-g");
+    return saved.isEmpty() ? null : new Terminal(saved, "-echo", "echonl");
   }
 
   /// Rows and columns; empty if standard input is no terminal.

@@ -9,8 +9,13 @@ daemon_flags="-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCP
   -XX:G1PeriodicGCInterval=300000 -XX:+UseCompactObjectHeaders -Xms24m -XX:MinHeapFreeRatio=10
   -XX:MaxHeapFreeRatio=30 -XX:ReservedCodeCacheSize=64m -XX:TrimNativeHeapInterval=10000
   -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+ExitOnOutOfMemoryError $server_flags"
+# The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
+# without profiles from the cache, because most commands end before compiling pays.
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable
-  -Djdk.reflect.useNativeAccessorOnly=true'
+  -Djdk.reflect.useNativeAccessorOnly=true -Djava.nio.channels.spi.SelectorProvider=sun.nio.ch.EPollSelectorProvider
+  -Dpicocli.disable.closures=true -Dpicocli.converters.excludes=.+
+  -XX:-AOTRecordTraining -XX:-AOTReplayTraining -XX:CompileThresholdScaling=10'
+resident_flags="$client_flags -XX:CompileThresholdScaling=1 -Xmn4m -Xmx96m -XX:-UsePerfData -XX:+DisableAttachMechanism"
 tool_flags="-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable -Xlog:all=error:stderr $server_flags"
 # Many sample tasks run on one machine.
 whoami_flags='-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx48m -Xss256k -XX:ReservedCodeCacheSize=16m

@@ -36,7 +36,7 @@ keep() {
 
 client_cache=$target/client-$hash.aot
 # shellcheck disable=SC2086 # Flags are words.
-"$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.terminal=true -cp "$client_jars" \
+"$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.client=true -cp "$client_jars" \
   dev.skein.cli.train.Train >/dev/null 2>&1 || true
 keep "$client_cache"
 

@@ -16,6 +16,9 @@ done
 # The client completes every command except chaos.
 [ -z "$completing" ] || [ "$command" = chaos ] || command=__complete
 
+terminal=false
+[ -t 1 ] && [ "$TERM" != dumb ] && terminal=true
+
 case $command in
   daemon)
     # More arenas would only keep what threads have freed.
@@ -26,13 +29,19 @@ case $command in
   whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;
   dev) cache='' jars=$all_jars flags=$tool_flags ;;
   chaos) cache='' jars=$all_jars:$chaos flags=$tool_flags ;;
-  *) cache=$client_cache jars=$client_jars flags="$client_flags -XX:-UsePerfData -Dskein.client=true" ;;
+  *)
+    cache=$client_cache jars=$client_jars flags="$client_flags -XX:-UsePerfData -Dskein.client=true"
+    # Only a package has a resident client: builds and tests in a checkout must leave no process behind.
+    if [ -f "$target/resident.sh" ]; then
+      . "$target/resident.sh"
+      [ "$command" != __resident ] || become_resident
+      ask_resident "$@"
+    fi
+    ;;
 esac
 
 # Naming a missing cache is slower than naming none.
 if [ -f "$target/$cache" ]; then cache=-XX:AOTCache=$target/$cache; else cache=-Xshare:auto; fi
-terminal=false
-[ -t 1 ] && [ "$TERM" != dumb ] && terminal=true
 export SKEIN_LAUNCHER="$self"
 set -f
 # shellcheck disable=SC2086 # Flags are words.

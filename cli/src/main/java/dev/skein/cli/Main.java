@@ -3,6 +3,7 @@ package dev.skein.cli;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.resident.Resident;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
@@ -25,14 +26,29 @@ public final class Main {
     ProcessInterrupts interrupts = new ProcessInterrupts();
     CommandContext context =
         context(
-            stream(FileDescriptor.out), stream(FileDescriptor.err), System.getenv(), interrupts);
-    interrupts.exit(new Program(context).run(List.of(words)));
+            stream(FileDescriptor.out),
+            stream(FileDescriptor.err),
+            System.getenv(),
+            interrupts,
+            // The launcher checks for a terminal; in Java this takes several milliseconds.
+            Boolean.getBoolean("skein.terminal"));
+    int code = new Program(context).run(List.of(words));
+    if (code == ExitCode.SUCCESS
+        && context.shareable()
+        && Boolean.getBoolean("skein.resident.missing")) {
+      Resident.start(System.getenv("SKEIN_LAUNCHER"));
+    }
+    interrupts.exit(code);
   }
 
   /// The context for commands, with this process's clocks. The startup cache's training uses it
   /// too, so that the cache holds the same classes.
   public static CommandContext context(
-      PrintStream out, PrintStream err, Map<String, String> environment, Interrupts interrupts) {
+      PrintStream out,
+      PrintStream err,
+      Map<String, String> environment,
+      Interrupts interrupts,
+      boolean terminal) {
     return new CommandContext(
         out,
         err,
@@ -40,8 +56,7 @@ public final class Main {
         InstantSource.system(),
         System::nanoTime,
         interrupts,
-        // The launcher checks for a terminal; in Java this takes several milliseconds.
-        Boolean.getBoolean("skein.terminal"),
+        terminal,
         "root".equals(System.getProperty("user.name")));
   }
 

@@ -20,7 +20,7 @@ import picocli.CommandLine;
 /// What makes the client start fast: it knows nothing of the daemon's libraries.
 class ClientPathTest {
   private static final List<String> PACKAGES =
-      List.of("client", "command", "format", "progress", "value", "whoami", "train");
+      List.of("client", "command", "format", "progress", "value", "whoami", "train", "resident");
 
   @Test
   void theClientKnowsNoneOfTheDaemonsLibraries() {

@@ -76,6 +76,7 @@ public sealed interface Command {
   /// @param examples command lines for the help
   /// @param naming the kind of object that its arguments name
   /// @param words the fixed words that its arguments can be
+  /// @param readOnly see [Builder#readOnly]
   record Leaf(
       String usage,
       String description,
@@ -86,6 +87,7 @@ public sealed interface Command {
       List<String> examples,
       Naming naming,
       List<String> words,
+      boolean readOnly,
       Action action)
       implements Command {
     /// Starts the description of a command.
@@ -101,6 +103,7 @@ public sealed interface Command {
     private final List<Flag> flags = new ArrayList<>();
     private final List<String> examples = new ArrayList<>();
     private boolean interspersed = true;
+    private boolean readOnly;
     private int min;
     private int max;
     private Naming naming = Naming.NOTHING;
@@ -155,6 +158,14 @@ public sealed interface Command {
       return this;
     }
 
+    /// Lets the resident client run the command. With any options, the command must only read from
+    /// the daemon and print text: it changes nothing, waits for nothing, prints no secret, and uses
+    /// neither files nor standard input. It may run twice.
+    public Builder readOnly() {
+      readOnly = true;
+      return this;
+    }
+
     /// Completes the command with an action that calls the daemon.
     public Leaf calls(ClientAction action) {
       return does(
@@ -168,7 +179,17 @@ public sealed interface Command {
     /// Sets the action and completes the command.
     public Leaf does(Action action) {
       return new Leaf(
-          usage, description, flags, interspersed, min, max, examples, naming, words, action);
+          usage,
+          description,
+          flags,
+          interspersed,
+          min,
+          max,
+          examples,
+          naming,
+          words,
+          readOnly,
+          action);
     }
   }
 }

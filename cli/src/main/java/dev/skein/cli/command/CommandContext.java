@@ -30,6 +30,8 @@ public final class CommandContext {
   private @Nullable String tlsCa;
   private @Nullable String tlsCert;
   private @Nullable String tlsKey;
+  private boolean shared;
+  private boolean shareable = true;
 
   /// @param environment the process's environment
   /// @param wall the wall clock
@@ -61,6 +63,27 @@ public final class CommandContext {
     this.tlsCa = ca;
     this.tlsCert = cert;
     this.tlsKey = key;
+  }
+
+  /// Declares that the command runs in the resident client, without the user's working directory,
+  /// standard input and signals. A command that needs these then fails before it has any effect.
+  public void shareProcess() {
+    shared = true;
+  }
+
+  /// Whether the resident client could have run the command so far.
+  public boolean shareable() {
+    return shareable;
+  }
+
+  /// Keeps the command out of the resident client.
+  ///
+  /// @throws UsageException in the resident client
+  void requireOwnProcess() {
+    shareable = false;
+    if (shared) {
+      throw new UsageException("needs a process of its own");
+    }
   }
 
   /// Standard output.
@@ -171,13 +194,18 @@ public final class CommandContext {
 
   /// A new client for the daemon. It connects at the first call; the caller closes it.
   public EngineClient client() {
-    return new EngineClient(endpoint(), tls());
+    return client(EngineClient.ANSWER_TIMEOUT_SECONDS);
   }
 
   /// As [#client()], with its own time limit.
   ///
   /// @param timeoutSeconds maximum time for an answer, from 1
   public EngineClient client(int timeoutSeconds) {
-    return new EngineClient(endpoint(), tls(), timeoutSeconds);
+    Endpoint endpoint = endpoint();
+    if (!(endpoint instanceof Endpoint.Unix(String path) && path.startsWith("/"))) {
+      // The resident client has another working directory, and must hold no keys.
+      requireOwnProcess();
+    }
+    return new EngineClient(endpoint, tls(), timeoutSeconds);
   }
 }

@@ -62,6 +62,7 @@ final class CompletionCommand {
             "source <(skein completion bash)",
             "source <(skein completion zsh)",
             "skein completion fish | source")
+        .readOnly()
         .does(
             (context, arguments) -> {
               context.out().print(script(arguments.argument(0)));

@@ -187,6 +187,7 @@ enum ConfigCommands {
     return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
         .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
         .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
+        .readOnly()
         .does(
             (context, arguments) -> {
               Listing listing =
@@ -233,6 +234,7 @@ enum ConfigCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))
+        .readOnly()
         .calls(Inspection.of(noun, path(), this::pretty));
   }
 

@@ -54,6 +54,7 @@ final class ImageCommands {
         .arguments(0, 1)
         .naming(Naming.IMAGES)
         .examples("skein image ls", "skein image ls --filter dangling=true -q")
+        .readOnly()
         .calls(ImageCommands::list);
   }
 
@@ -145,6 +146,7 @@ final class ImageCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.IMAGES)
         .examples("skein image inspect --format '{{json .Config.Env}}' nginx:1.28")
+        .readOnly()
         .calls(
             (context, arguments, client) ->
                 Inspection.run(

@@ -22,6 +22,7 @@ final class InfoCommand {
         .flags(
             Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
         .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
+        .readOnly()
         .calls(InfoCommand::run);
   }
 

@@ -39,6 +39,7 @@ final class NetworkCommands {
     return Leaf.of("[OPTIONS]", "List the networks. A worker lists only those that it has joined.")
         .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.NO_TRUNC, Filters.QUIET)
         .examples("skein network ls", "skein network ls --filter dangling=true -q")
+        .readOnly()
         .calls(
             (context, arguments, client) -> {
               Listing listing =
@@ -80,6 +81,7 @@ final class NetworkCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NETWORKS)
         .examples("skein network inspect --pretty backend")
+        .readOnly()
         .calls(
             (context, arguments, client) -> {
               String verbose = Boolean.toString(arguments.is("verbose") || arguments.is("pretty"));

@@ -57,6 +57,7 @@ final class NodeCommands {
         .arguments(0, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node ps", "skein node ps --filter desired-state=running node-2")
+        .readOnly()
         .does(
             (context, arguments) -> {
               List<String> nodes =

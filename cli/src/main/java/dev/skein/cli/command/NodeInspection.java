@@ -20,6 +20,7 @@ final class NodeInspection {
         .examples(
             "skein node inspect self --pretty",
             "skein node inspect --format '{{.Status.Addr}}' node-2")
+        .readOnly()
         .calls(
             (context, arguments, client) ->
                 Inspection.run(

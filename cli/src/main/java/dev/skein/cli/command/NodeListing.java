@@ -29,6 +29,7 @@ final class NodeListing {
             "skein node ls",
             "skein node ls --filter role=manager",
             "skein node ls --format '{{.Hostname}}: {{.Status}}'")
+        .readOnly()
         .calls(NodeListing::run);
   }
 

@@ -122,6 +122,10 @@ public final class Program {
   }
 
   private int run(Leaf leaf, List<String> words, List<String> path) throws IOException {
+    // Before parsing, because some options read files.
+    if (!leaf.readOnly() && !words.equals(List.of("--help"))) {
+      context.requireOwnProcess();
+    }
     List<Flag> flags = new ArrayList<>(leaf.flags());
     boolean ownLetter = flags.stream().anyMatch(flag -> flag.shorthand() == 'h');
     flags.add(ownLetter ? Flag.bool("help", "Print help") : HELP);

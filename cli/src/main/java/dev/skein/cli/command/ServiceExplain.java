@@ -23,6 +23,7 @@ final class ServiceExplain {
             "skein service explain web",
             "skein service explain web --format json",
             "skein service explain web --format '{{.AsDesired}}'")
+        .readOnly()
         .calls(
             (context, arguments, client) ->
                 Inspection.run(

@@ -29,6 +29,7 @@ final class ServiceInspection {
         .examples(
             "skein service inspect --pretty web",
             "skein service inspect --format '{{.Spec.Mode.Replicated.Replicas}}' web")
+        .readOnly()
         .calls(
             (context, arguments, client) ->
                 Inspection.run(

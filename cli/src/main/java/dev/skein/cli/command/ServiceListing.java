@@ -30,6 +30,7 @@ final class ServiceListing {
             "skein service ls",
             "skein service ls --filter label=tier=front -q",
             "skein service ls --format 'table {{.Name}}\\t{{.Replicas}}'")
+        .readOnly()
         .calls(ServiceListing::run);
   }
 

@@ -23,6 +23,7 @@ final class ServiceTasks {
         .examples(
             "skein service ps web",
             "skein service ps --no-trunc --filter desired-state=running web api")
+        .readOnly()
         .calls(ServiceTasks::run);
   }
 

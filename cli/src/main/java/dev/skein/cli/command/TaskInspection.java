@@ -25,6 +25,7 @@ final class TaskInspection {
         .examples(
             "skein task inspect 0znn1jhdq4zo",
             "skein task inspect --format '{{.Status.State}}: {{.Status.Err}}' 0znn1jhdq4zo")
+        .readOnly()
         .calls(Inspection.of("task", "/tasks", task -> ""));
   }
 }

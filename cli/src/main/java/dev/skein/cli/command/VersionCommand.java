@@ -29,6 +29,7 @@ public final class VersionCommand {
         .flags(
             Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
         .examples("skein version", "skein version --format '{{.Server.Version}}'")
+        .readOnly()
         .does(VersionCommand::run);
   }
 

@@ -76,6 +76,7 @@ final class VolumeCommands {
             Filters.FORMAT.byDefault("table"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein volume ls", "skein volume ls --filter dangling=true -q")
+        .readOnly()
         .calls(
             (context, arguments, client) -> {
               Listing listing =
@@ -112,6 +113,7 @@ final class VolumeCommands {
         .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
+        .readOnly()
         .calls(Inspection.of("volume", "/volumes", VolumeCommands::pretty));
   }
 

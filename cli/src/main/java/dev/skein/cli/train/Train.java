@@ -74,6 +74,19 @@ public final class Train {
           "service scale --detach web=1",
           "service logs web",
           "service rm web",
+          "service create --detach --name web --no-resolve-image nginx",
+          "network create net",
+          "network ls",
+          "network rm net",
+          "secret ls",
+          "secret rm key",
+          "config create key /proc/version",
+          "volume create data",
+          "volume ls",
+          "volume rm data",
+          "image ls",
+          "task inspect t1",
+          "exec --help",
           "events",
           "swarm init",
           "swarm join --token t 127.0.0.1:2377",
@@ -101,7 +114,8 @@ public final class Train {
             new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
       for (String command : COMMANDS) {
         CommandContext context =
-            Main.context(sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), new NoInterrupts());
+            Main.context(
+                sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), new NoInterrupts(), true);
         int code = new Program(context).run(List.of(command.split(" ", -1)));
         if (code != 0) {
           failed.add(command);
@@ -116,6 +130,8 @@ public final class Train {
       throw new IllegalStateException(
           "two commands should fail in training, but these did: " + failed);
     }
+    // Last, because it ends the process.
+    Main.main(new String[] {"--version"});
   }
 
   // The sample task uses the same cache, because many of them may start at once.
@@ -168,7 +184,8 @@ public final class Train {
     }
     return switch (path) {
       case "/nodes" -> Answer.json(200, "[" + NODE + "]");
-      case "/services" -> Answer.json(200, "[" + SERVICE + "]");
+      case "/networks", "/images/json" -> Answer.json(200, "[]");
+      case "/services", "/secrets" -> Answer.json(200, "[" + SERVICE + "]");
       case "/tasks" -> Answer.json(200, "[" + TASK + "]");
       case "/info" ->
           Answer.json(

@@ -34,9 +34,13 @@ final class CommandLineFixture implements AutoCloseable {
   CommandLineFixture() throws IOException {
     directory = Files.createTempDirectory("skein-cli");
     daemon = new CannedDaemon(directory.resolve("s"), this::answer);
-    environment.put("SKEIN_HOST", "unix://" + directory.resolve("s"));
+    environment.put("SKEIN_HOST", host());
     environment.put("TZ", "UTC");
     on("GET /distribution/", "{\"Descriptor\": {\"digest\": \"sha256:" + "0".repeat(64) + "\"}}");
+  }
+
+  String host() {
+    return "unix://" + directory.resolve("s");
   }
 
   /// Answers requests whose method and target start so; of several the longest beginning counts.

@@ -1,0 +1,5 @@
+/// The resident client, which saves read-only commands the start of a JVM.
+@NullMarked
+package dev.skein.cli.resident;
+
+import org.jspecify.annotations.NullMarked;

@@ -9,41 +9,27 @@ import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// Measures the time, memory and processor use of the programs, on a cluster of three managers and
-/// two workers with 20 replicas.
+/// Measures the daemons of three managers and two workers with 20 replicas: resident memory after
+/// 500 writes and again after idle minutes, and processor time in the last of those minutes.
 ///
-/// - `skein node ls` through the launcher, from the process's start to its end.
-/// - Resident memory of each daemon after 500 writes and again after idle minutes, and its
-///   processor time in the last of those minutes.
-///
-/// Arguments: `cli`, `size` or `all` (all), runs of the command (20), idle minutes (10).
+/// Argument: idle minutes (10).
 @RealTime
 public final class FootprintBench {
   private static final int REPLICAS = 20;
   private static final int WRITES = 500;
-  private static final int WARM_UP = 3;
 
   private FootprintBench() {}
 
-  /// Runs the chosen measurements.
+  /// Runs the measurements.
   public static void main(String[] args) throws Exception {
-    var which = args.length > 0 ? args[0] : "all";
-    var runs = args.length > 1 ? Integer.parseInt(args[1]) : 20;
-    var minutes = args.length > 2 ? Integer.parseInt(args[2]) : 10;
+    var minutes = args.length > 0 ? Integer.parseInt(args[0]) : 10;
     Figures.machine();
     try (var cluster = LocalCluster.start(3, 2)) {
       load(cluster);
-      if (!which.equals("size")) {
-        commands(cluster, runs);
-      }
-      if (!which.equals("cli")) {
-        daemons(cluster, minutes);
-      }
+      daemons(cluster, minutes);
     }
     Figures.print("load at the end", Figures.load());
   }
@@ -84,34 +70,6 @@ public final class FootprintBench {
             return e.status() == 404 || e.status() == 409;
           }
         });
-  }
-
-  private static void commands(LocalCluster cluster, int runs)
-      throws IOException, InterruptedException {
-    var leader = cluster.leader();
-    var follower = cluster.managerBeside(leader);
-    for (var asked : List.of(leader, follower)) {
-      var times = new ArrayList<Double>();
-      for (var i = 0; i < runs + WARM_UP; i++) {
-        var builder =
-            new ProcessBuilder(LocalCluster.launcher(), "node", "ls")
-                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                .redirectError(ProcessBuilder.Redirect.INHERIT);
-        builder.environment().put("SKEIN_HOST", "unix://" + asked.socket());
-        var start = System.nanoTime();
-        var code = builder.start().waitFor();
-        var millis = (System.nanoTime() - start) / 1e6;
-        if (code != 0) {
-          throw new IOException("skein node ls ended with " + code);
-        }
-        if (i >= WARM_UP) {
-          times.add(millis);
-        }
-      }
-      Figures.printTimes(
-          "skein node ls, asking " + (asked.equals(leader) ? "the leader" : "another manager"),
-          times);
-    }
   }
 
   private static void daemons(LocalCluster cluster, int minutes)

@@ -23,7 +23,7 @@ ask_resident() {
   # Opening a pipe for both directions never blocks. The answer ends with a dot, which protects its last newlines.
   if resident_answer=$(
     exec 2>/dev/null
-    mkfifo "$resident_call" && exec <>"$resident_call" && echo "${resident_call##*/}" 1<>"$resident/calls" &&
+    mkfifo "$resident_call" && exec <>"$resident_call" 3<>"$resident/calls" && echo "${resident_call##*/}" >&3 &&
       exec timeout --foreground $wait_seconds sh -c 'read -r size && [ "$size" != 0 ] && exec head -c "$size"'
   ); then
     # As in the JVM, a reader that has had enough is no error.

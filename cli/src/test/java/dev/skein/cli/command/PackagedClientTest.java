@@ -89,6 +89,7 @@ class PackagedClientTest {
             "node ls --format '%s $HOME * {{.ID}}.\n\n'")) {
       assertThat(run(0, "skein " + line)).isEqualTo(daemon.run(CommandLineFixture.words(line)));
     }
+    assertThat(run(0, "bash --posix */bin/skein node ls -q")).isEqualTo(NODES);
     assertThat(run(0, "echo input | { skein node ls -q; cat; }").out()).isEqualTo("n1\ninput\n");
     assertThat(run(0, "{ skein task inspect big; echo $? >&2; } | :").err()).isEqualTo("0\n");
 

@@ -19,6 +19,8 @@ ask_resident() {
     flags="$flags -Dskein.resident.missing=true"
     return
   fi
+  # Two releases may have the same jars, but each must tell its own version.
+  [ "/proc/$resident_pid/fd/8" -ef "$target" ] || return
   resident_call=$resident/$$.$#.$terminal
   # Opening a pipe for both directions never blocks. The answer ends with a dot, which protects its last newlines.
   if resident_answer=$(
@@ -45,5 +47,5 @@ become_resident() {
   set -f
   # shellcheck disable=SC2086 # Flags are words.
   exec env -i LC_ALL=C.UTF-8 "$java" "-XX:AOTCache=$target/$client_cache" $resident_flags -cp "$client_jars" \
-    dev.skein.cli.resident.Resident "$target/skein-cli.jar" $idle_seconds <>calls
+    dev.skein.cli.resident.Resident "$target/skein-cli.jar" $idle_seconds <>calls 8<"$target"
 }

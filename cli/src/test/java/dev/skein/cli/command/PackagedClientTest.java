@@ -95,6 +95,7 @@ class PackagedClientTest {
 
     assertThat(run(1, "SKEIN_HOST=/nowhere skein node ls").code()).isEqualTo(125);
     assertThat(run(1, "SKEIN_NO_RESIDENT=1 skein node ls -q")).isEqualTo(NODES);
+    assertThat(run(1, "cp -a 'a package' other; other/bin/skein node ls -q")).isEqualTo(NODES);
     daemon.on("POST /secrets/create", "{\"ID\":\"s1\"}");
     assertThat(run(1, "printf abc | skein secret create key -").out()).isEqualTo("s1\n");
     assertThat(daemon.requestLines()).containsOnlyOnce("POST /secrets/create");

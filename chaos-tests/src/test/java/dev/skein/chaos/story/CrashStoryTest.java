@@ -114,6 +114,9 @@ final class CrashStoryTest {
     CLUSTER.awaitReady(5, 3);
     assertThat(m1.cli().ok("service", "ls", "--format", "{{.ID}} {{.Name}} {{.Replicas}}"))
         .isEqualTo(services);
+    // Nodes count as ready from before the restart. Only those that are back can run a job.
+    m1.cli().ok(words("service create --name back --mode global-job --process -- true"));
+    m1.cli().ok("service", "rm", "back");
     assertThat(pids()).as("the same processes, taken over").isEqualTo(before);
     requireEachTaskRunsOnce(10);
   }

@@ -3,6 +3,7 @@ package dev.skein.chaos.story;
 import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Docker's unmodified client works with a worker's containers, and `skein exec` reaches them
 /// through the manager. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@RunsBesideOthers
 final class EngineStoryTest {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final String WEB = "$(docker ps -qf label=com.docker.swarm.service.name=web)";
@@ -38,10 +40,15 @@ final class EngineStoryTest {
 
   @BeforeAll
   static void aWorkerRunsAContainerAndAProcess() throws Exception {
+    var patient =
+        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 10000000000}}").getAsJsonObject();
     lab =
         Lab.create(
             Launcher.script(),
-            Lab.Plan.of(1, 1).withContainers().with("SKEIN_DOCKER_SOCKET", "always"));
+            Lab.Plan.of(1, 1)
+                .withContainers()
+                .withSwarm(patient)
+                .with("SKEIN_DOCKER_SOCKET", "always"));
     var image = lab.sandbox().orElseThrow().image();
     var manager = "unix://" + lab.node("m1").socket();
     skein = new Cli(manager);

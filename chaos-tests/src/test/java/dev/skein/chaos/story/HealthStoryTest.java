@@ -20,6 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Health checks as users see them. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@RunsBesideOthers
 final class HealthStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1);

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /// A published service on two nodes with networks of their own. Needs root.
+@RunsBesideOthers
 class MeshStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int PORT = 8080;
@@ -34,7 +35,8 @@ class MeshStoryTest {
           words(
               "service create --name web --process --network bridge -p 8080:80"
                   + " --constraint node.role==worker --update-order start-first --update-monitor 1s"
-                  + " --health-http /health --health-timeout 60s -- skein whoami"));
+                  + " --health-http /health --health-timeout 60s --health-start-period 2m"
+                  + " --health-start-interval 200ms -- skein whoami"));
       awaitClientSeen(lab);
       anUpdateLosesNoRequest(lab, cli);
       anOptionMovesThePortToTheProxyAndKeepsTheTask(lab, cli);

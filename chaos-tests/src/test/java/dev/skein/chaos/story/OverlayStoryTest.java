@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// A process calls containers by their service's name, without a pause, on two nodes with networks
 /// of their own. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@RunsBesideOthers
 class OverlayStoryTest {
 
   private static final Duration SOON = Duration.ofMinutes(2);

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /// Services scale with their load, and replicas move to better nodes. The tests are consecutive
 /// steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@RunsBesideOthers
 final class ScaleStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 2);

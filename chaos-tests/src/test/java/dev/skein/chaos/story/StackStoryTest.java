@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Docker's own client deploys the ten files in `stacks/` to two nodes, each with a network and a
 /// containerd of its own. The tests are consecutive steps. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@RunsBesideOthers
 final class StackStoryTest {
   private static final Duration SOON = Duration.ofMinutes(3);
   private static final Path FILES = Path.of("src/test/resources/stacks").toAbsolutePath();

@@ -28,7 +28,12 @@ void main(String[] args) throws IOException {
     }
     var manifest = new Manifest();
     manifest.getMainAttributes().putAll(in.getManifest().getMainAttributes());
-    try (var out = new JarOutputStream(Files.newOutputStream(written), manifest)) {
+    try (var out = new JarOutputStream(Files.newOutputStream(written))) {
+      // With its old time, so that every build makes the same jar.
+      var first = new ZipEntry(JarFile.MANIFEST_NAME);
+      first.setTimeLocal(in.getEntry(JarFile.MANIFEST_NAME).getTimeLocal());
+      out.putNextEntry(first);
+      manifest.write(out);
       for (var entry : (Iterable<JarEntry>) in.stream()::iterator) {
         if (entry.getName().equals(JarFile.MANIFEST_NAME)
             || isSignature(entry)

@@ -12,6 +12,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 
 rm -f "$target"/client-*.aot* "$target"/daemon-*.aot* "$target/launch.sh"
 need_jdk
+sh "$here/release.sh" >"$target/release"
 
 picocli=$(ls "$target"/lib/picocli-*.jar)
 "$java" -cp "$picocli" "$here/AddStackMaps.java" "$picocli"

@@ -29,6 +29,7 @@ import dev.skein.manager.rpc.RpcAcceptor;
 import dev.skein.manager.stats.ClusterStats;
 import dev.skein.manager.support.CheckupService;
 import dev.skein.manager.support.ReportBroker;
+import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.model.monitor.Metrics;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
@@ -146,12 +147,15 @@ public final class ManagerNode implements AutoCloseable {
             stats,
             leaderAbsence::isLong);
     var execs = new ExecBroker(store::state, dispatcher::send);
+    var upgrades =
+        new UpgradeService(config, store, mutations, raft::peers, roster::lead, dispatcher::send);
     this.duties =
         List.of(
             new Planning(ids),
             stats,
             dispatcher,
             execs,
+            upgrades,
             new RoleFollower(store, roster),
             new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
@@ -162,6 +166,8 @@ public final class ManagerNode implements AutoCloseable {
             new CheckupService(raft, reports, config.clock()),
             new CertificateAuthorityService(
                 store, raft::isLeader, leader, config.clock(), config.random()),
+            upgrades,
+            upgrades.forNodes(),
             new MembershipService(store, raft, roster, keyring, raft::isLeader, leader),
             dispatcher,
             execs,

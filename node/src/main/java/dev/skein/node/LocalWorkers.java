@@ -1,6 +1,7 @@
 package dev.skein.node;
 
 import dev.skein.overlay.EarlyNames;
+import dev.skein.node.upgrade.Installer;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.NodeDescriber;
@@ -50,6 +51,11 @@ final class LocalWorkers {
   /// Answers the running tasks' names until a worker is created.
   EarlyNames names() {
     return names;
+  }
+
+  /// Creates what replaces this machine's program in an upgrade.
+  Installer installer() {
+    return new Installer(files.root().resolve("upgrade"), version, options.remoteUpgrade());
   }
 
   /// Creates a worker, not yet started, that takes over the tasks running here.

@@ -8,12 +8,14 @@ import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.node.support.Doctor;
 import dev.skein.node.support.MemberParts;
+import dev.skein.node.upgrade.Installer;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ReportRequest;
+import dev.skein.proto.v1.UpgradeOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.seal.UnlockKey;
 import dev.skein.worker.WorkerNode;
@@ -262,6 +264,16 @@ final class Member implements AutoCloseable {
   /// Receives the managers' messages from the worker's session.
   private final class Session implements AgentListener {
     private @Nullable String toldKey;
+    private @Nullable Installer installer;
+
+    @Override
+    public void upgradeOrdered(UpgradeOrder order) {
+      if (installer == null) {
+        installer = workers.installer();
+      }
+      // The session has named the leader first.
+      installer.follow(order, channels.to(record().getManagers(0)));
+    }
 
     @Override
     public void managersChanged(ManagerList managers) {

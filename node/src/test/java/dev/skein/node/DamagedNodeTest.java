@@ -111,6 +111,7 @@ final class DamagedNodeTest {
             List.of(),
             DockerSocket.Mode.NEVER,
             false,
+            false,
             List.of()),
         "test",
         () -> {

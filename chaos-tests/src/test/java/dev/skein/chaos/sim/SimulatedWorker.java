@@ -316,7 +316,7 @@ final class SimulatedWorker {
         case AgentEffect.ForgetTask(var task) -> disk.remove(task);
         case AgentEffect.TaskMoved ignored -> {}
         case AgentEffect.ManagersChanged ignored -> {}
-        case AgentEffect.NodeChanged ignored -> {}
+        case AgentEffect.NodeChanged _, AgentEffect.UpgradeOrdered _ -> {}
         case AgentEffect.Subscribe ignored -> {}
         case AgentEffect.Unsubscribe _, AgentEffect.ServeExec _ -> {}
       }

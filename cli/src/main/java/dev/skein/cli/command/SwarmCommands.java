@@ -89,6 +89,8 @@ final class SwarmCommands {
                 "backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
             new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
             new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
+            new Entry(
+                "upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
             new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
             new Entry(
                 "consolidate",

@@ -7,6 +7,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
+import dev.skein.model.Release;
 import dev.skein.model.template.Template;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +21,11 @@ public final class VersionCommand {
 
   /// This program's version.
   public static String version() {
-    String packaged = VersionCommand.class.getPackage().getImplementationVersion();
-    return packaged == null ? "development" : packaged;
+    try {
+      return Release.in(Release.home()).version();
+    } catch (IOException e) {
+      return "unknown";
+    }
   }
 
   static Leaf leaf() {

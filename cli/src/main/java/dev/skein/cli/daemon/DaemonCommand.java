@@ -74,6 +74,7 @@ public final class DaemonCommand implements CommandProvider {
                 "host:port",
                 "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
                 DaemonCommand::listenAddress),
+            Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
             Flag.string("hostname", "name", "Name of this node (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -144,6 +145,7 @@ public final class DaemonCommand implements CommandProvider {
         labels(arguments),
         genericResources(arguments),
         dockerSocket(context, arguments),
+        !arguments.is("no-remote-upgrade"),
         arguments.is("force-new-cluster"),
         programs(context));
   }

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.UpgradesGrpc;
 import io.grpc.Channel;
 import io.grpc.StatusException;
 import java.time.Duration;
@@ -43,6 +44,13 @@ final class ControlClient {
   ControlBlockingV2Stub stream() {
     requireManager();
     return stub;
+  }
+
+  /// As [#call], for upgrades.
+  UpgradesGrpc.UpgradesBlockingV2Stub upgrades() {
+    requireManager();
+    return UpgradesGrpc.newBlockingV2Stub(stub.getChannel())
+        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /// One object by its id, name or unique prefix.

@@ -38,6 +38,7 @@ public final class RouteTable {
             new NodeRoutes(client, node).routes(),
             new NetworkRoutes(client, node, clock).routes(),
             new ServiceRoutes(client, new ServiceNames(random)).routes(),
+            new UpgradeRoutes(client).routes(),
             new TaskRoutes(client).routes(),
             new SupportRoutes(node).routes(),
             new ImageRoutes(node).routes(),

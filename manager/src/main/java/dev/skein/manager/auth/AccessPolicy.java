@@ -9,6 +9,8 @@ import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.ReportsGrpc;
+import dev.skein.proto.v1.NodeUpgradesGrpc;
+import dev.skein.proto.v1.UpgradesGrpc;
 import java.util.Map;
 
 /// Which roles may call which service. Unlisted services refuse all callers.
@@ -19,25 +21,18 @@ enum AccessPolicy {
   MANAGERS;
 
   private static final Map<String, AccessPolicy> BY_SERVICE =
-      Map.of(
-          CertificateAuthorityGrpc.SERVICE_NAME,
-          ANYONE,
-          CheckupGrpc.SERVICE_NAME,
-          MEMBERS,
-          ReportsGrpc.SERVICE_NAME,
-          MANAGERS,
-          DispatcherGrpc.SERVICE_NAME,
-          MEMBERS,
-          ExecRelayGrpc.SERVICE_NAME,
-          MEMBERS,
-          ExecGrpc.SERVICE_NAME,
-          MANAGERS,
-          AuditTrailGrpc.SERVICE_NAME,
-          MANAGERS,
-          ControlGrpc.SERVICE_NAME,
-          MANAGERS,
-          MembershipGrpc.SERVICE_NAME,
-          MANAGERS);
+      Map.ofEntries(
+          Map.entry(CertificateAuthorityGrpc.SERVICE_NAME, ANYONE),
+          Map.entry(CheckupGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ReportsGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(DispatcherGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(UpgradesGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(NodeUpgradesGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(ControlGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(MembershipGrpc.SERVICE_NAME, MANAGERS));
 
   static boolean allows(String serviceName, Caller caller) {
     var policy = BY_SERVICE.get(serviceName);

@@ -96,6 +96,8 @@ public final class Admission {
       case Mutation.Autoscale decided -> services.autoscale(state, decided);
       case Mutation.Rearrange(var request, var id, var now) ->
           RearrangeAdmission.rearrange(state, request, id, now);
+      case Mutation.ChangeUpgrade(var request, var id) ->
+          UpgradeAdmission.change(state, request, id);
       case Mutation.RemoveService(var request) -> services.remove(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpgradeRequest;
 import java.time.Instant;
 
 /// A requested change. It carries all ids and times, so that [Admission] can repeat its decision on
@@ -54,6 +55,11 @@ public sealed interface Mutation {
   ///
   /// @param id id of the new rearrangement
   record Rearrange(RearrangeRequest request, String id, Instant now) implements Mutation {}
+
+  /// Starts or stops an upgrade.
+  ///
+  /// @param id id of a new upgrade
+  record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation {}
 
   /// Creates an object of a kind without mutations of its own.
   ///

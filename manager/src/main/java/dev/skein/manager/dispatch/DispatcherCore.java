@@ -1,6 +1,7 @@
 package dev.skein.manager.dispatch;
 
 import dev.skein.manager.network.NetworkFeed;
+import dev.skein.manager.upgrade.Upgrades;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
 import dev.skein.model.Roots;
@@ -251,7 +252,7 @@ public final class DispatcherCore {
 
   /// Handles deadlines that have passed.
   public List<DispatchEffect> tick(Instant now) {
-    for (var nodeId : presence.tick(now)) {
+    for (var nodeId : presence.tick(now, Upgrades.restarting(state))) {
       drains.gone(nodeId);
       var session = byNode.get(nodeId);
       if (session != null) {

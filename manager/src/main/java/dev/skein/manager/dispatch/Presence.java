@@ -194,7 +194,13 @@ final class Presence {
   ///
   /// A leader that was stopped or starved can't judge: the nodes' messages may still wait in its
   /// connections. It then gives them another period, up to [#POSTPONED_MAX] times in a row.
-  List<String> tick(Instant now) {
+  ///
+  /// @param restarting a node whose daemon an upgrade replaces, or "". It keeps its tasks meanwhile
+  List<String> tick(Instant now, String restarting) {
+    var spared = entries.get(restarting);
+    if (spared != null && spared.deadline != null && !now.isBefore(spared.deadline)) {
+      spared.deadline = now.plus(timing.silent());
+    }
     var first = deadlines.peek();
     if (first != null && now.isAfter(first.at.plus(timing.late()))) {
       postpone(now.plus(timing.period()));

@@ -4,6 +4,7 @@ import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.NodeNames;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.upgrade.Upgrades;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
@@ -29,6 +30,7 @@ public final class FeaturePlanner implements Planner {
     var cluster = state.cluster();
     if (cluster != null
         && Features.level(cluster) < program
+        && !Upgrades.mayGoBack(state)
         && (dirty.cluster() || !dirty.nodes().isEmpty())) {
       var common = Math.min(program, managers(state).mapToInt(Features::level).min().orElse(0));
       if (common > Features.level(cluster)) {

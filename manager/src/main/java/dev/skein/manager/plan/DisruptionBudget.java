@@ -80,6 +80,11 @@ public final class DisruptionBudget {
         && !(slot.isOfGlobalService() && Lineage.isLost(task, state));
   }
 
+  /// How many replicas are missing.
+  public long unavailable() {
+    return unavailable;
+  }
+
   /// How many more available replicas may be taken down; practically unlimited if the service sets
   /// no `max_unavailable`.
   public long left() {

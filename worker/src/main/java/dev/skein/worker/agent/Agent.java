@@ -357,6 +357,7 @@ public final class Agent implements AutoCloseable {
           }
         }
         case AgentEffect.ManagersChanged(var managers) -> managersChanged(managers);
+        case AgentEffect.UpgradeOrdered(var order) -> listener.upgradeOrdered(order);
         case AgentEffect.NodeChanged(var node) -> nodeListeners.accept(node);
         case AgentEffect.Subscribe(var subscription) -> {
           var open = session;

@@ -205,6 +205,7 @@ public final class AgentCore {
           effects.add(
               new AgentEffect.Unsubscribe(message.getLogUnsubscription().getSubscriptionId()));
       case NODE -> effects.add(new AgentEffect.NodeChanged(message.getNode()));
+      case UPGRADE -> effects.add(new AgentEffect.UpgradeOrdered(message.getUpgrade()));
       // The agent keeps them apart from what the core saves.
       case FILES -> {}
       // The agent's owner answers.

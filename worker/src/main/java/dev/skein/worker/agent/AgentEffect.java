@@ -5,6 +5,7 @@ import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.UpgradeOrder;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,9 @@ public sealed interface AgentEffect {
 
   /// This node's own object changed: role, availability, labels.
   record NodeChanged(Node node) implements AgentEffect {}
+
+  /// Pass the leader's order on to the agent's owner.
+  record UpgradeOrdered(UpgradeOrder order) implements AgentEffect {}
 
   /// Publish the log lines of these tasks.
   record Subscribe(LogSubscription subscription) implements AgentEffect {}

@@ -4,6 +4,7 @@ import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ReportRequest;
 import io.grpc.Channel;
+import dev.skein.proto.v1.UpgradeOrder;
 import io.grpc.Status;
 
 /// Receives cluster changes for the agent's owner. Called on the agent's thread, so return soon.
@@ -22,6 +23,9 @@ public interface AgentListener {
   /// A manager refused this node: its certificate is not valid, or it is no longer a member. The
   /// agent keeps trying.
   void refused(Status status);
+
+  /// The leader asks for a step of an upgrade, and repeats that until it is done.
+  default void upgradeOrdered(UpgradeOrder order) {}
 
   /// Ignores all calls.
   AgentListener NONE =

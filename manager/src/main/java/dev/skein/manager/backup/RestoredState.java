@@ -40,6 +40,7 @@ public final class RestoredState {
     var cluster =
         Objects.requireNonNull(backup.state().cluster()).toBuilder()
             .setFeatureLevel(Features.PROGRAM)
+            .clearUpgrade()
             .clearBackupStatus();
     if (request.getDropNodes()) {
       cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation();

@@ -30,7 +30,7 @@ public final class Upgrades {
         || upgrade.getState() == UPGRADE_STATE_ROLLING;
   }
 
-  /// @throws Rejection if an upgrade is running
+  /// Refuses a request while an upgrade is running.
   public static void requireIdle(ClusterState state) throws Rejection {
     if (isRunning(of(state))) {
       throw Rejection.precondition(

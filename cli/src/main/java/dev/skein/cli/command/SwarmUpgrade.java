@@ -9,6 +9,7 @@ import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
+import dev.skein.model.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -16,8 +17,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Set;
@@ -106,15 +105,13 @@ final class SwarmUpgrade {
       throw new FailureException("--package: cannot read the file " + file);
     }
     try (InputStream raw = Files.newInputStream(file);
-        DigestInputStream in = new DigestInputStream(raw, MessageDigest.getInstance("SHA-256"))) {
+        DigestInputStream in = new DigestInputStream(raw, Sha256.create())) {
       String magic = new String(in.readNBytes(7), StandardCharsets.ISO_8859_1);
       if (!magic.equals("!<arch>") && !magic.startsWith("\037\213")) {
         throw new FailureException(file + " is neither a .deb nor a .tar.gz");
       }
       in.transferTo(OutputStream.nullOutputStream());
       return HexFormat.of().formatHex(in.getMessageDigest().digest());
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
     }
   }
 

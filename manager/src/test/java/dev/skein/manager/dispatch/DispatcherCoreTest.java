@@ -33,6 +33,8 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusUpdate;
+import dev.skein.proto.v1.UpgradeState;
+import dev.skein.proto.v1.UpgradeStepState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import io.grpc.Status;
@@ -145,6 +147,32 @@ final class DispatcherCoreTest {
     world.pass(TICK);
 
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
+  }
+
+  @Test
+  void aNodeIsNotDownWhileAnUpgradeReplacesItsDaemon() {
+    upgradeOfN1(UpgradeState.UPGRADE_STATE_ROLLING);
+    world.closed(world.open("n1"), true);
+    world.closed(world.open("n2"), true);
+
+    world.pass(PERIOD.multipliedBy(60));
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DISCONNECTED);
+    assertThat(world.stateOf("n2")).isEqualTo(NODE_STATE_DOWN);
+
+    upgradeOfN1(UpgradeState.UPGRADE_STATE_STOPPED);
+    world.pass(PERIOD.multipliedBy(3));
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
+  }
+
+  private void upgradeOfN1(UpgradeState state) {
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder().clearUpgrade();
+    cluster
+        .getUpgradeBuilder()
+        .setState(state)
+        .addStepsBuilder()
+        .setNodeId("n1")
+        .setState(UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING);
+    world.change(ChangeSets.update(cluster.build()).toBuilder());
   }
 
   @Test

@@ -66,8 +66,6 @@ class UpgradeRoundTest {
   void workersGoFirstAndTheLeaderLastAndOnlyThenTheLevelRises() {
     for (var name : List.of("w", "b", "c", "a")) {
       assertThat(after(Duration.ZERO)).isEqualTo(name + ": installing");
-      runs(name, "2", UPGRADE_STAGE_INSTALLING);
-      assertThat(levelRises()).isFalse();
       succeed(name);
     }
     assertThat(after(Duration.ZERO)).isEqualTo("Done: 4 of 4 nodes brought to 2.");
@@ -155,6 +153,7 @@ class UpgradeRoundTest {
     assertThat(step()).isEqualTo(UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING);
     after(MONITOR);
     assertThat(step()).isEqualTo(UpgradeStepState.UPGRADE_STEP_STATE_KEEPING);
+    assertThat(levelRises()).isFalse();
     runs(name, "2", UPGRADE_STAGE_KEPT);
     after(Duration.ZERO);
   }

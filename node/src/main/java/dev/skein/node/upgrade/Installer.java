@@ -14,6 +14,7 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
 import com.google.protobuf.ByteString;
 import dev.skein.model.Release;
+import dev.skein.model.Sha256;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;
 import dev.skein.proto.v1.UpgradeOrder;
@@ -27,8 +28,6 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -169,7 +168,7 @@ public final class Installer {
 
   private void download(String digest, Channel leader) throws IOException {
     try (var out = Files.newOutputStream(directory.resolve("package"))) {
-      var sha256 = MessageDigest.getInstance("SHA-256");
+      var sha256 = Sha256.create();
       var wanted = PackageChunk.newBuilder().setDigest(digest);
       ByteString data;
       do {
@@ -183,8 +182,6 @@ public final class Installer {
       }
     } catch (StatusException e) {
       throw new IOException("the download failed: " + e.getStatus().getDescription(), e);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
     }
   }
 

@@ -1,7 +1,7 @@
 package dev.skein.node;
 
-import dev.skein.overlay.EarlyNames;
 import dev.skein.node.upgrade.Installer;
+import dev.skein.overlay.EarlyNames;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.NodeDescriber;

@@ -8,8 +8,8 @@ import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
-import dev.skein.proto.v1.ReportsGrpc;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
+import dev.skein.proto.v1.ReportsGrpc;
 import dev.skein.proto.v1.UpgradesGrpc;
 import java.util.Map;
 

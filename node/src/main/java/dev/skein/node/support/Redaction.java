@@ -60,6 +60,8 @@ final class Redaction {
           Task id service_id node_id moved_from
           TaskSpec runtime
           Ulimit name
+          Upgrade id digest version
+          UpgradeStep node_id version
           VirtualIp network_id addr
           VolumeClaim service volume
           """);
@@ -78,6 +80,7 @@ final class Redaction {
           Rearrangement message
           TaskStatus message err
           UpdateStatus message
+          Upgrade message regression
           """);
 
   /// Maps and lists of `NAME=value` that keep their names.

@@ -3,8 +3,8 @@ package dev.skein.worker.agent;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ReportRequest;
-import io.grpc.Channel;
 import dev.skein.proto.v1.UpgradeOrder;
+import io.grpc.Channel;
 import io.grpc.Status;
 
 /// Receives cluster changes for the agent's owner. Called on the agent's thread, so return soon.

@@ -165,7 +165,12 @@ final class DispatcherCoreTest {
   }
 
   private void upgradeOfN1(UpgradeState state) {
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder().clearUpgrade();
+    var cluster =
+        Objects.requireNonNull(world.store.state().cluster()).toBuilder()
+            .clearUpgrade()
+            .setFeatureLevel(Features.PROGRAM);
+    world.change(ChangeSets.update(cluster.build()).toBuilder());
+    cluster.setVersion(Objects.requireNonNull(world.store.state().cluster()).getVersion());
     cluster
         .getUpgradeBuilder()
         .setState(state)

@@ -134,8 +134,9 @@ dpkg_install() {
   ! runs || stop
 }
 
-forth_deb() { mv current.deb previous.deb && dpkg_install next.deb; }
-back_deb() { dpkg_install previous.deb && rm previous.deb; }
+installed() { dpkg-query -Wf '${Status} ${Version}' skein; }
+forth_deb() { before=$(installed) && mv current.deb previous.deb && dpkg_install next.deb; }
+back_deb() { { [ "$(installed)" = "$before" ] || dpkg_install previous.deb; } && rm -f previous.deb; }
 
 forth_tarball() {
   rm -rf "$home.previous" && stop && mv -T "$home" "$home.previous" && moved=yes && mv -T "$home.next" "$home"

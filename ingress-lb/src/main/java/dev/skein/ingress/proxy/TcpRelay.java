@@ -7,10 +7,11 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// One client connection: finds a replica that answers, then carries bytes both ways.
+/// One client connection: finds a replica that answers, then leaves the bytes to a [TcpPump].
 ///
 /// A client is not read until it has a replica: its early bytes stay in the kernel, bounded by the
 /// socket's receive window, and cost the mesh nothing. One event loop has both sockets, and its
@@ -22,9 +23,6 @@ final class TcpRelay implements Session {
   static final long LAST_BYTES_NANOS = 500_000_000;
 
   static final int LAST_BYTES_TURNS_MAX = 60;
-
-  /// Reads of one side before other connections get their turn.
-  private static final int READS_PER_TURN = 4;
 
   private enum State {
     CONNECTING,
@@ -45,6 +43,7 @@ final class TcpRelay implements Session {
   private final @Nullable Origin origin;
   private final Hold hold;
   private @Nullable RelaySide server;
+  private @Nullable TcpPump pump;
   private @Nullable Replica replica;
   private State state = State.HELD;
   private List<Replica> tried = List.of();
@@ -135,7 +134,7 @@ final class TcpRelay implements Session {
           close(true);
         }
       }
-      case RELAYING -> relayReady(side, other(side), writable);
+      case RELAYING -> Objects.requireNonNull(pump).ready(side, writable);
       case CLOSED -> {
         // Late events.
       }
@@ -271,142 +270,15 @@ final class TcpRelay implements Session {
         return;
       }
     }
-    if (client.readable) {
-      pump(client, side);
-    }
-    if (state == State.RELAYING && side.readable) {
-      pump(side, client);
-    }
-    updateInterest();
+    pump = new TcpPump(this, client, side);
+    pump.start();
   }
 
-  private void relayReady(RelaySide side, @Nullable RelaySide peer, boolean writable) {
-    if (peer == null) {
-      return;
-    }
-    if (writable && side.pending != null) {
-      flush(side, peer);
-    }
-    if (state == State.RELAYING && side.readable) {
-      pump(side, peer);
-    }
-    updateInterest();
+  boolean isClosed() {
+    return state == State.CLOSED;
   }
 
-  /// Writes the pending bytes of `to`, then reads on from the other side.
-  private void flush(RelaySide to, RelaySide from) {
-    try {
-      if (!to.writePending()) {
-        return;
-      }
-    } catch (IOException e) {
-      lastWords(to, from);
-      return;
-    }
-    if (from.ended) {
-      finish(to, from);
-    } else if (from.readable) {
-      pump(from, to);
-    }
-  }
-
-  private void pump(RelaySide from, RelaySide to) {
-    if (from.resuming) {
-      return;
-    }
-    for (int reads = 0; from.readable && to.pending == null; reads++) {
-      if (reads == READS_PER_TURN) {
-        // An edge-triggered socket does not announce the remaining bytes again.
-        from.resuming = true;
-        loop.execute(() -> resume(from, to));
-        return;
-      }
-      var bytes = loop.scratch();
-      int asked = from.readMax;
-      int count;
-      try {
-        count = from.socket.read(bytes, asked);
-      } catch (IOException e) {
-        close(true);
-        return;
-      }
-      if (count < 0) {
-        from.readable = false;
-        from.ended = true;
-        finish(to, from);
-        return;
-      }
-      // A short read has emptied the socket, and new bytes bring an event. Only an end that was
-      // announced with these bytes brings none.
-      from.readable = count > 0 && (count == asked || from.hangup);
-      if (count > 0) {
-        from.bytesRead.add(count);
-        try {
-          to.write(bytes, from);
-        } catch (IOException e) {
-          lastWords(to, from);
-          return;
-        }
-      }
-    }
-  }
-
-  private void resume(RelaySide from, RelaySide to) {
-    from.resuming = false;
-    if (state == State.RELAYING) {
-      pump(from, to);
-      updateInterest();
-    }
-  }
-
-  /// Delivers the last answer of `to`, which takes no more bytes: it may have answered before it
-  /// had read the whole request.
-  private void lastWords(RelaySide to, RelaySide from) {
-    boolean spoken = false;
-    try {
-      if (from.pending == null && !to.ended) {
-        var bytes = loop.scratch();
-        if (to.socket.read(bytes, to.readMax) > 0) {
-          to.bytesRead.add(bytes.readableBytes());
-          from.socket.write(bytes);
-          spoken = true;
-        }
-      }
-    } catch (IOException e) {
-      // No answer was left.
-      close(true);
-      return;
-    }
-    // A reset would overtake the answer.
-    close(!spoken);
-  }
-
-  /// Passes the end of `from` on to `to`.
-  private void finish(RelaySide to, RelaySide from) {
-    if (to.pending != null || to.finished) {
-      return;
-    }
-    to.finished = true;
-    if (from.finished) {
-      close(false);
-      return;
-    }
-    try {
-      to.socket.shutdownOutput();
-    } catch (IOException e) {
-      close(true);
-    }
-  }
-
-  private void updateInterest() {
-    var peer = server;
-    if (state == State.RELAYING && peer != null) {
-      client.socket.interest(false, !client.ended && peer.pending == null, client.pending != null);
-      peer.socket.interest(false, !peer.ended && client.pending == null, peer.pending != null);
-    }
-  }
-
-  private void close(boolean reset) {
+  void close(boolean reset) {
     if (state == State.CLOSED) {
       return;
     }
@@ -429,10 +301,6 @@ final class TcpRelay implements Session {
       listener.pool.release(released, this);
     }
     listener.ended();
-  }
-
-  private @Nullable RelaySide other(RelaySide side) {
-    return side == client ? server : client;
   }
 
   private static List<Replica> append(List<Replica> list, Replica replica) {

@@ -161,7 +161,7 @@ final class Testbed implements AutoCloseable {
     return mesh;
   }
 
-  private IngressMesh proxy(Namespace host, MeshConfig config, EndpointTable table)
+  private ProxyMesh proxy(Namespace host, MeshConfig config, EndpointTable table)
       throws IOException {
     var mesh = new ProxyMesh(config, System::nanoTime);
     opened.add(mesh::close);

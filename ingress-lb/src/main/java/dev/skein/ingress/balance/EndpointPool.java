@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,7 @@ public final class EndpointPool {
   private final long avoidMaxNanos;
   private final Map<String, Replica> byTask = new HashMap<>();
   private List<Replica> ready = List.of();
+  private Set<InetAddress> lost = Set.of();
   private int cursor;
 
   /// Makes an empty pool.
@@ -95,6 +97,7 @@ public final class EndpointPool {
           replica = new Replica(endpoint, loads.apply(endpoint.taskId()));
         }
         replica.endpoint = endpoint;
+        replica.lost = lost.contains(replica.address.getAddress());
         kept.put(endpoint.taskId(), replica);
         if (replica.ready()) {
           nowReady.add(replica);
@@ -110,6 +113,20 @@ public final class EndpointPool {
         session.evict(replica);
       }
     }
+  }
+
+  /// Skips the replicas on these nodes while others are left, and tells their sessions.
+  public void avoid(Set<InetAddress> nodes) {
+    List<Replica> suspects;
+    synchronized (this) {
+      lost = nodes;
+      byTask.values().forEach(each -> each.lost = nodes.contains(each.address.getAddress()));
+      if (ready.stream().allMatch(each -> each.lost)) {
+        return;
+      }
+      suspects = byTask.values().stream().filter(each -> each.lost).toList();
+    }
+    suspects.forEach(replica -> sessionsOf(replica).forEach(session -> session.suspect(replica)));
   }
 
   /// Whether no replica takes new connections.

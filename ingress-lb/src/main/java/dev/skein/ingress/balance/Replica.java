@@ -13,6 +13,7 @@ public final class Replica {
   final Set<Session> sessions = new HashSet<>();
 
   Endpoint endpoint;
+  boolean lost;
   int failures;
   long avoidUntilNanos;
 
@@ -27,7 +28,7 @@ public final class Replica {
   }
 
   boolean avoided(long nowNanos) {
-    return failures > 0 && avoidUntilNanos - nowNanos > 0;
+    return lost || (failures > 0 && avoidUntilNanos - nowNanos > 0);
   }
 
   @Override

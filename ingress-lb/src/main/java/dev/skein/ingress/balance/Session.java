@@ -8,6 +8,10 @@ public interface Session {
   /// Leaves a removed replica. Any thread may call this; it returns at once.
   void evict(Replica replica);
 
+  /// Hears that the replica's node is probably dead, and that another replica is ready. Any thread
+  /// may call this; it returns at once.
+  default void suspect(Replica replica) {}
+
   /// The address that chooses the replica; null lets the replicas take turns.
   default @Nullable InetAddress affinity() {
     return null;

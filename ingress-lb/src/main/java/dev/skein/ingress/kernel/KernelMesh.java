@@ -8,27 +8,20 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// The mesh in the kernel: an nftables table that takes new connections before the proxy sees them,
 /// and keeps the clients' addresses.
@@ -38,10 +31,9 @@ import org.slf4j.LoggerFactory;
 /// Closing leaves the rules in place, so clients are served while the daemon restarts; an empty
 /// table removes them.
 ///
-/// Thread-safe. Probes, sweeps and repairs each have a thread and read the kernel outside the lock,
-/// so they delay neither each other nor a change.
+/// Thread-safe. Changes of the rules take turns, because each returns only when the kernel has it.
+/// Nothing else holds or needs that lock: probes, sweeps and listings have their own threads.
 public final class KernelMesh implements IngressMesh {
-  private static final Logger log = LoggerFactory.getLogger(KernelMesh.class);
 
   /// How often drains and probes are looked at.
   private static final Duration TICK = Duration.ofMillis(100);
@@ -49,20 +41,13 @@ public final class KernelMesh implements IngressMesh {
   /// How often counters are read and damage is repaired.
   private static final Duration ROUND = Duration.ofSeconds(2);
 
-  /// Large tables take long to read. The pause is then this many times as long, up to a maximum.
-  private static final int PAUSE_PER_WORK = 10;
-
   private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
 
-  private static final int CHORES = 3;
+  private static final String WRITE = "write the rules that keep clients' addresses";
 
   private record Planned(PublishedPort port, Optional<String> rule) {}
 
-  private interface Step {
-    void run() throws IOException;
-  }
-
-  private final IngressMesh proxy;
+  private final ProxyMesh proxy;
   private final MeshConfig config;
   private final Namespace host;
   private final LongSupplier nanoTime;
@@ -70,41 +55,34 @@ public final class KernelMesh implements IngressMesh {
   private final Traffic traffic = new Traffic();
   private final NftTable nft;
   private final TunnelProbes probes = new TunnelProbes();
-  private final ScheduledThreadPoolExecutor chores =
-      new ScheduledThreadPoolExecutor(
-          CHORES, Thread.ofPlatform().name("skein-mesh-kernel-", 1).daemon().factory());
-
-  /// Draining tasks that the proxy has let go and the kernel may still use.
-  private final Set<String> draining = ConcurrentHashMap.newKeySet();
+  private final Chores chores;
+  private final Sweeper sweeper;
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
-  private volatile String failure = "";
 
   // All guarded by this.
   private Map<PortKey, Planned> planned = Map.of();
   private @Nullable EndpointTable table;
   private @Nullable Tunnel tunnel;
   private boolean watching;
-  private boolean sweepDue;
+
   private boolean clean;
   private boolean closed;
-
-  /// The tasks that have been draining since the current sweep began.
-  private final Set<String> swept = new HashSet<>();
 
   /// Makes a mesh that uses only the proxy until it knows the [#members].
   ///
   /// @param proxy listens in `host`; this mesh closes it
   /// @param config see [#suits]
-  public KernelMesh(IngressMesh proxy, MeshConfig config, Namespace host, LongSupplier nanoTime) {
+  public KernelMesh(ProxyMesh proxy, MeshConfig config, Namespace host, LongSupplier nanoTime) {
     this.proxy = proxy;
     this.config = config;
     this.host = host;
     this.nanoTime = nanoTime;
     conntrack = new Conntrack(host);
     nft = new NftTable(host, traffic);
-    chores.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    chores = new Chores(nanoTime);
+    sweeper = new Sweeper(conntrack, traffic, config, task -> drained.accept(task));
     proxy.onDrained(this::proxyDrained);
   }
 
@@ -123,7 +101,7 @@ public final class KernelMesh implements IngressMesh {
     var next = new Tunnel(host, Peer.of(config.address(), members), port);
     if (!closed && !next.equals(tunnel)) {
       tunnel = next;
-      attempt(() -> follow(status()));
+      follow(proxy.status());
     }
   }
 
@@ -134,18 +112,14 @@ public final class KernelMesh implements IngressMesh {
     }
     table = next;
     wanted = endpoints(next).anyMatch(Ruleset::hasNamespace);
-    if (!draining.isEmpty()) {
-      endpoints(next).filter(Endpoint::ready).forEach(each -> draining.remove(each.taskId()));
-      swept.retainAll(draining);
-    }
+    sweeper.expect(next);
     var status = proxy.apply(next);
-    sweepDue = true;
-    attempt(() -> follow(status));
+    follow(status);
     if (wanted && !watching) {
       watching = true;
-      repeat(this::probe, TICK, TICK, 0);
-      repeat(this::sweep, TICK, PAUSE_MAX, 0);
-      repeat(this::repair, ROUND, PAUSE_MAX, 0);
+      chores.repeat("probe other nodes", this::probe, TICK, TICK);
+      chores.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
+      chores.repeat("repair its table and tunnel", this::repair, ROUND, PAUSE_MAX);
     }
     return status;
   }
@@ -154,8 +128,13 @@ public final class KernelMesh implements IngressMesh {
     return of.ports().stream().flatMap(port -> port.endpoints().stream());
   }
 
+  private void follow(MeshStatus status) {
+    chores.attempt(WRITE, () -> write(status));
+    sweeper.written();
+  }
+
   /// Makes the kernel's rules match the table. A port that another program has bound gets none.
-  private void follow(MeshStatus status) throws IOException {
+  private void write(MeshStatus status) throws IOException {
     if (closed || table == null) {
       return;
     }
@@ -192,30 +171,9 @@ public final class KernelMesh implements IngressMesh {
     clean = true;
   }
 
-  /// Runs a chore again and again until the mesh closes.
-  private synchronized void repeat(
-      Step chore, Duration pauseMin, Duration pauseMax, long delayNanos) {
-    Runnable once =
-        () -> {
-          long start = nanoTime.getAsLong();
-          try {
-            attempt(chore);
-          } catch (RuntimeException bug) {
-            log.error("the kernel's mesh failed", bug);
-          }
-          long pause = (nanoTime.getAsLong() - start) * PAUSE_PER_WORK;
-          repeat(
-              chore, pauseMin, pauseMax, Math.clamp(pause, pauseMin.toNanos(), pauseMax.toNanos()));
-        };
-    if (!closed) {
-      var _ = chores.schedule(once, delayNanos, TimeUnit.NANOSECONDS);
-    }
-  }
-
   private void repair() throws IOException {
     synchronized (this) {
-      sweepDue = true;
-      follow(status());
+      follow(proxy.status());
     }
     nft.repair();
     var written = nft.tunnel();
@@ -228,14 +186,16 @@ public final class KernelMesh implements IngressMesh {
     var written = nft.tunnel();
     if (written == null) {
       probes.clear();
+      proxy.avoid(Set.of());
       return;
     }
     probes.send(written, nanoTime.getAsLong());
     var nodes = probes.collect(nanoTime.getAsLong());
+    proxy.avoid(probes.lost());
     if (!nodes.isEmpty()) {
       synchronized (this) {
         planned = Map.of();
-        follow(status());
+        follow(proxy.status());
       }
     }
     for (var node : nodes) {
@@ -245,73 +205,11 @@ public final class KernelMesh implements IngressMesh {
     }
   }
 
-  private void sweep() throws IOException {
-    boolean drains;
-    synchronized (this) {
-      swept.addAll(draining);
-      drains = !swept.isEmpty();
-      if (!drains && !sweepDue) {
-        return;
-      }
-      sweepDue = false;
-    }
-    settle(nft.isWritten() ? conntrack.open(drains) : Map.of());
-  }
-
-  /// Counts the open connections, ends those of removed replicas, and reports finished drains.
-  private synchronized void settle(Map<Conntrack.Route, Conntrack.Flows> open) throws IOException {
-    var finished = new HashSet<>(swept);
-    swept.clear();
-    traffic.setOpen(open);
-    var known =
-        routes(open.keySet().stream().map(Conntrack.Route::port).collect(Collectors.toSet()));
-    for (var flows : open.entrySet()) {
-      var endpoint = known.get(flows.getKey());
-      var idle = Duration.ofSeconds(flows.getValue().idleSeconds());
-      if (endpoint == null
-          || (!endpoint.ready() && idle.compareTo(config.udp().drainIdleTimeout()) >= 0)) {
-        conntrack.delete(flows.getKey());
-      } else {
-        finished.remove(endpoint.taskId());
-      }
-    }
-    draining.removeAll(finished);
-    finished.forEach(drained);
-  }
-
-  private Map<Conntrack.Route, Endpoint> routes(Set<PortKey> ports) {
-    var routes = new HashMap<Conntrack.Route, Endpoint>();
-    for (var port : Objects.requireNonNull(table).ports()) {
-      if (ports.contains(port.key())) {
-        port.endpoints()
-            .forEach(
-                each ->
-                    routes.put(
-                        new Conntrack.Route(port.key(), Ruleset.target(each, config.address())),
-                        each));
-      }
-    }
-    return routes;
-  }
-
   private void proxyDrained(String taskId) {
     if (wanted) {
-      draining.add(taskId);
+      sweeper.drain(taskId);
     } else {
       drained.accept(taskId);
-    }
-  }
-
-  /// Logs a failure unless it repeats the last one; the next round tries again.
-  private void attempt(Step step) {
-    try {
-      step.run();
-    } catch (IOException e) {
-      var message = String.valueOf(e.getMessage());
-      if (!message.equals(failure)) {
-        log.warn("the kernel's mesh failed, and tasks may not see clients' addresses: {}", message);
-      }
-      failure = message;
     }
   }
 
@@ -341,7 +239,7 @@ public final class KernelMesh implements IngressMesh {
       closed = true;
     }
     chores.close();
-    attempt(probes::clear);
+    chores.attempt("close its probes", probes::clear);
     nft.close();
     proxy.close();
   }

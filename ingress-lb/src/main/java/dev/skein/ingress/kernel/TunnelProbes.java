@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -44,6 +45,12 @@ final class TunnelProbes {
       return Reach.REACHED;
     }
     return missed < MISSES_MAX ? Reach.LOST : Reach.UNREACHED;
+  }
+
+  Set<InetAddress> lost() {
+    return misses.keySet().stream()
+        .filter(node -> reach(node) == Reach.LOST)
+        .collect(Collectors.toSet());
   }
 
   /// Probes every peer that has no probe under way, at most once a period.

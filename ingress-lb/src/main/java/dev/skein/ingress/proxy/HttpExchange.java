@@ -107,12 +107,13 @@ final class HttpExchange implements Session {
     relay.advance();
   }
 
-  /// Handles the failure of the link. A request that may have had an effect is never repeated.
+  /// Handles the failure of the link. Of the requests that were sent, only idempotent ones are
+  /// repeated.
   void broken() {
     var failed = Objects.requireNonNull(replica);
     if (state == State.CONNECTING) {
       listener.pool.failed(failed, relay.loop.nanoTime.getAsLong());
-    } else if (state == State.WAITING && repeatable && !clientEnded) {
+    } else if (canRepeat()) {
       // Only once: the request itself may be what ends replicas.
       repeatable = false;
     } else {
@@ -123,6 +124,10 @@ final class HttpExchange implements Session {
     tried.add(failed);
     leaveReplica();
     connect();
+  }
+
+  private boolean canRepeat() {
+    return state == State.WAITING && repeatable && !clientEnded;
   }
 
   /// Whether the client has got a part of an answer, so that no other can follow.
@@ -261,6 +266,16 @@ final class HttpExchange implements Session {
   @Override
   public @Nullable InetAddress affinity() {
     return listener.affinity(relay.origin.client());
+  }
+
+  @Override
+  public void suspect(Replica silent) {
+    relay.loop.execute(
+        () -> {
+          if (replica == silent && canRepeat()) {
+            broken();
+          }
+        });
   }
 
   @Override

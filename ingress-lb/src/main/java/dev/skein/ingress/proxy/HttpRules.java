@@ -44,8 +44,15 @@ final class HttpRules {
           "X-Forwarded_For",
           "X_Forwarded-For");
 
-  private static final Set<HttpMethod> SAFE =
-      Set.of(HttpMethod.GET, HttpMethod.HEAD, HttpMethod.OPTIONS);
+  /// RFC 9110, 9.2.2.
+  private static final Set<HttpMethod> IDEMPOTENT =
+      Set.of(
+          HttpMethod.GET,
+          HttpMethod.HEAD,
+          HttpMethod.OPTIONS,
+          HttpMethod.TRACE,
+          HttpMethod.PUT,
+          HttpMethod.DELETE);
 
   private HttpRules() {}
 
@@ -80,9 +87,9 @@ final class HttpRules {
     return message.protocolVersion().equals(HttpVersion.HTTP_1_1);
   }
 
-  /// Whether the request can be sent a second time: it changes nothing and has no body.
+  /// Whether the request can be sent a second time: it is idempotent and has no body.
   static boolean isRepeatable(HttpRequest request) {
-    return SAFE.contains(request.method())
+    return IDEMPOTENT.contains(request.method())
         && !HttpUtil.isTransferEncodingChunked(request)
         && HttpUtil.getContentLength(request, 0L) == 0;
   }

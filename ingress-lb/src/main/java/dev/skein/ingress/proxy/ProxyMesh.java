@@ -12,11 +12,13 @@ import dev.skein.ingress.socket.Transport;
 import dev.skein.proto.v1.Protocol;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -43,6 +45,7 @@ public final class ProxyMesh implements IngressMesh {
   private final TaskLoads tasks = new TaskLoads(task -> this.drained.accept(task));
   private @Nullable MultiThreadIoEventLoopGroup group;
   private List<MeshLoop> loops = List.of();
+  private Set<InetAddress> lost = Set.of();
   private int turn;
   private boolean closed;
 
@@ -98,6 +101,15 @@ public final class ProxyMesh implements IngressMesh {
     // From here on no port chooses a draining task.
     tasks.settle();
     return status();
+  }
+
+  /// Sets the nodes that are probably dead. Their replicas get clients only when no other is left,
+  /// and repeatable HTTP requests stop waiting for them.
+  public synchronized void avoid(Set<InetAddress> nodes) {
+    if (!nodes.equals(lost)) {
+      lost = Set.copyOf(nodes);
+      listeners.values().forEach(listener -> listener.pool.avoid(lost));
+    }
   }
 
   @Override
@@ -163,10 +175,13 @@ public final class ProxyMesh implements IngressMesh {
       startLoops();
     }
     var loop = loops.get(turn++ % loops.size());
-    return port.protocol() == Protocol.PROTOCOL_UDP
-        ? new UdpListener(port, config, loop, descriptors)
-        : new TcpListener(
-            port, config, loop, loops, descriptors, service -> waiting.accept(service));
+    var listener =
+        port.protocol() == Protocol.PROTOCOL_UDP
+            ? new UdpListener(port, config, loop, descriptors)
+            : new TcpListener(
+                port, config, loop, loops, descriptors, service -> waiting.accept(service));
+    listener.pool.avoid(lost);
+    return listener;
   }
 
   private void startLoops() {

@@ -148,9 +148,10 @@ class HttpMeshTest {
     assertThat(client.rest()).isEmpty();
   }
 
-  @Test
-  void aLostGetIsRepeatedButNoPost() throws IOException {
-    client.send(GET);
+  @ParameterizedTest
+  @ValueSource(strings = {"GET", "DELETE"})
+  void aLostIdempotentRequestIsRepeatedButNoPost(String method) throws IOException {
+    client.send(GET.replace("GET", method));
     try (var replica = accept()) {
       head(replica);
     }

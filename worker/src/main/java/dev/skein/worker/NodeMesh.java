@@ -4,6 +4,7 @@ import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.kernel.KernelMesh;
 import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.kernel.Namespace;
@@ -12,7 +13,7 @@ import java.net.InetAddress;
 import java.util.HashMap;
 import java.util.concurrent.Executor;
 
-/// Chooses a node's routing mesh, and tells the kernel's mesh the other nodes.
+/// Chooses a node's routing mesh, and tells the kernel's mesh the other nodes and the MTU.
 final class NodeMesh {
   private final KernelMesh mesh;
   private volatile NetworkTable latest = NetworkTable.EMPTY;
@@ -35,7 +36,8 @@ final class NodeMesh {
         table -> {
           // A node is among the peers only if it may and can change its kernel's network.
           if (table.peers().containsKey(worker.nodeId())
-              && !table.peers().equals(node.latest.peers())) {
+              && !(table.peers().equals(node.latest.peers())
+                  && table.ingress().equals(node.latest.ingress()))) {
             node.latest = table;
             blocking.execute(node::tellMembers);
           }
@@ -53,6 +55,6 @@ final class NodeMesh {
         members.put(address.get(), dataAddress.get());
       }
     }
-    mesh.members(members, table.port());
+    mesh.members(members, table.port(), Networks.mtu(table.ingress().getSpec()));
   }
 }

@@ -156,7 +156,8 @@ final class Testbed implements AutoCloseable {
         Stream.of(Route.KERNEL, Route.KERNEL_OTHER_NODE)
             .map(each -> InetAddress.ofLiteral(each.host))
             .collect(Collectors.toMap(each -> each, each -> each)),
-        4789);
+        4789,
+        0);
     mesh.apply(table);
     return mesh;
   }

@@ -97,8 +97,9 @@ public final class KernelMesh implements IngressMesh {
   ///
   /// @param members the data path address of each node, by its address
   /// @param port the UDP port of VXLAN
-  public synchronized void members(Map<InetAddress, InetAddress> members, int port) {
-    var next = new Tunnel(host, Peer.of(config.address(), members), port);
+  /// @param mtu of the path between the nodes, in bytes; 0 for that of this node's interface
+  public synchronized void members(Map<InetAddress, InetAddress> members, int port, int mtu) {
+    var next = new Tunnel(host, Peer.of(config.address(), members), port, mtu);
     if (!closed && !next.equals(tunnel)) {
       tunnel = next;
       follow(proxy.status());

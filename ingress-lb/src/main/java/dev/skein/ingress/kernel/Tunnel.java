@@ -20,7 +20,8 @@ import org.slf4j.LoggerFactory;
 ///
 /// @param peers this node first
 /// @param port the UDP port of VXLAN
-record Tunnel(Namespace host, List<Peer> peers, int port) {
+/// @param pathMtu of the path between the nodes, in bytes; 0 for that of this node's interface
+record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
   static final String LINK = "skmesh";
   static final int VNI = 4096;
 
@@ -119,6 +120,9 @@ record Tunnel(Namespace host, List<Peer> peers, int port) {
   }
 
   private int mtu() throws IOException {
+    if (pathMtu != 0) {
+      return pathMtu - VXLAN_BYTES;
+    }
     var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
     return (underlay == null || underlay.isLoopback() ? ETHERNET_MTU : underlay.getMTU())
         - VXLAN_BYTES;

@@ -51,7 +51,7 @@ class KernelMeshTest {
       var address = InetAddress.ofLiteral(text);
       peers.add(new Peer(address, address, peers.size()));
     }
-    new Tunnel(site.outside, peers, 4789).ensure();
+    new Tunnel(site.outside, peers, 4789, 0).ensure();
     assertThat(site.outside.ip(List.of("route show table all")))
         .contains("via 10.9.0.1 dev skmesh")
         .doesNotContain("via 255.");

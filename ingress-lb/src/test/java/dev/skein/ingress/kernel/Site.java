@@ -123,7 +123,8 @@ final class Site implements AutoCloseable {
             Stream.of("10.9.0.1", "10.9.0.2")
                 .map(InetAddress::ofLiteral)
                 .collect(Collectors.toMap(each -> each, each -> each)),
-            4789);
+            4789,
+            0);
         made = front;
       }
       made.onDrained(drained::add);

@@ -24,6 +24,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Limits;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -60,14 +61,24 @@ final class NetworkAdmission {
     var network = Network.newBuilder().setId(id).setSpec(spec).setVni(vni(state, id));
     network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
     addSubnets(state, spec, network);
-    var warnings =
-        Stream.concat(
-                spec.getOptionsMap().keySet().stream()
-                    .filter(key -> spec.getIngress() || !OPTIONS.contains(key)),
-                spec.getIpam().getOptionsMap().keySet().stream())
-            .map(key -> "the option " + key + " has no effect")
-            .toList();
-    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, network.build())).with(warnings);
+    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, network.build())).with(warnings(spec));
+  }
+
+  private static List<String> warnings(NetworkSpec spec) {
+    var warnings = new ArrayList<String>();
+    Stream.concat(
+            spec.getOptionsMap().keySet().stream().filter(key -> !OPTIONS.contains(key)),
+            spec.getIpam().getOptionsMap().keySet().stream())
+        .forEach(key -> warnings.add("the option " + key + " has no effect"));
+    var addressed =
+        spec.getIpam().getConfigList().stream().anyMatch(each -> !each.getSubnet().isEmpty());
+    if (spec.getIngress() && (addressed || spec.getEnableIpv6())) {
+      warnings.add(
+          "the subnet of an ingress network is only reserved: the routing mesh gives no task or"
+              + " service an address in it, so it can neither run out nor collide with your"
+              + " routes");
+    }
+    return warnings;
   }
 
   static Admitted remove(ClusterState state, String ref) throws Rejection {

@@ -1,5 +1,6 @@
 package dev.skein.ingress;
 
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.Protocol;
 
 /// A port and its protocol: unique among the published ports of a node.
@@ -11,11 +12,11 @@ public record PortKey(int port, Protocol protocol) {
   /// As users write it, for example `8080/tcp`.
   @Override
   public String toString() {
-    return port + "/" + protocolName();
+    return Ports.text(protocol, port);
   }
 
-  /// `tcp` or `udp`.
+  /// `tcp`, `udp` or `sctp`.
   public String protocolName() {
-    return protocol == Protocol.PROTOCOL_UDP ? "udp" : "tcp";
+    return Ports.name(protocol);
   }
 }

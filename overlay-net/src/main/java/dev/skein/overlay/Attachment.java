@@ -1,11 +1,12 @@
 package dev.skein.overlay;
 
+import dev.skein.model.Ports;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +37,8 @@ public record Attachment(
   }
 
   /// The variables that tell the task where to listen: `SKEIN_ADDR` is the address, `PORT` the
-  /// first port and `SKEIN_PORT_<target>` each port. A UDP port whose target is also a TCP port is
-  /// `SKEIN_PORT_<target>_UDP`.
+  /// first port and `SKEIN_PORT_<target>` each port. Where protocols share a target, that name goes
+  /// to TCP, else to UDP; the others end in `_UDP` and `_SCTP`.
   public Map<String, String> environment() {
     var environment = new LinkedHashMap<String, String>();
     environment.put("SKEIN_ADDR", address);
@@ -46,17 +47,20 @@ public record Attachment(
           Integer.toString(namespace == null ? port.getPublishedPort() : port.getTargetPort());
       environment.putIfAbsent("PORT", number);
       var name = "SKEIN_PORT_" + port.getTargetPort();
-      environment.put(hasTcpTwin(port) ? name + "_UDP" : name, number);
+      environment.put(
+          yields(port)
+              ? name + "_" + Ports.name(port.getProtocol()).toUpperCase(Locale.ROOT)
+              : name,
+          number);
     }
     return environment;
   }
 
-  private boolean hasTcpTwin(PortConfig port) {
-    return port.getProtocol() == Protocol.PROTOCOL_UDP
-        && ports.stream()
-            .anyMatch(
-                other ->
-                    other.getTargetPort() == port.getTargetPort()
-                        && other.getProtocol() != Protocol.PROTOCOL_UDP);
+  private boolean yields(PortConfig port) {
+    return ports.stream()
+        .anyMatch(
+            other ->
+                other.getTargetPort() == port.getTargetPort()
+                    && Ports.protocol(other).getNumber() < Ports.protocol(port).getNumber());
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -90,6 +91,10 @@ public final class HostTaskNetwork implements TaskNetwork {
     var taken = taken();
     var given = new LinkedHashMap<String, PortConfig>();
     for (var port : ports) {
+      if (port.getProtocol() == Protocol.PROTOCOL_SCTP && !Sctp.isAvailable()) {
+        throw new NetworkRejection(
+            "cannot publish port " + name(port, port.getTargetPort()) + ": " + Ports.NO_SCTP);
+      }
       var target =
           name(port, port.getTargetPort())
               + (forwarded && isHost(port) ? " from " + port.getPublishedPort() : "");
@@ -118,7 +123,7 @@ public final class HostTaskNetwork implements TaskNetwork {
     attached.put(taskId, List.copyOf(ports));
   }
 
-  /// The ports of all live tasks. TCP and UDP share numbers, so a number belongs to one task.
+  /// The ports of all live tasks. All protocols share numbers, so a number belongs to one task.
   private Set<Integer> taken() {
     var taken = new HashSet<Integer>();
     for (var ports : attached.values()) {
@@ -131,7 +136,7 @@ public final class HostTaskNetwork implements TaskNetwork {
     var number = port.getPublishedPort();
     for (var other : attached.entrySet()) {
       for (var given : other.getValue()) {
-        if (given.getPublishedPort() == number && isUdp(given) == isUdp(port)) {
+        if (given.getPublishedPort() == number && Ports.protocol(given) == Ports.protocol(port)) {
           throw new NetworkRejection(
               "port " + name(port, number) + " of this node is in use by task " + other.getKey());
         }
@@ -168,11 +173,7 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   private static String name(PortConfig port, int number) {
-    return number + (isUdp(port) ? "/udp" : "/tcp");
-  }
-
-  private static boolean isUdp(PortConfig port) {
-    return port.getProtocol() == Protocol.PROTOCOL_UDP;
+    return Ports.text(port.getProtocol(), number);
   }
 
   private static boolean isHost(PortConfig port) {
@@ -201,6 +202,10 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   private static void bind(Protocol protocol, InetSocketAddress at) throws IOException {
+    if (protocol == Protocol.PROTOCOL_SCTP) {
+      Sctp.requireFree(at.getPort());
+      return;
+    }
     if (protocol == Protocol.PROTOCOL_UDP) {
       bindDatagram(at);
       return;

@@ -128,6 +128,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// Adds the capabilities, the data address and the WireGuard key.
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
+    Sctp.describe(description);
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
     }

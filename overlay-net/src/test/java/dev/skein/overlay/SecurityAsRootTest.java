@@ -106,7 +106,8 @@ final class SecurityAsRootTest {
     assertThat(host.description().getCapabilitiesList())
         .filteredOn(Capability::getAvailable)
         .extracting(Capability::getName)
-        .containsExactly(Networks.OVERLAY_CAPABILITY);
+        .contains(Networks.OVERLAY_CAPABILITY)
+        .doesNotContain(Networks.ENCRYPTION_CAPABILITY);
     assertThatThrownBy(() -> host.task("a", "safe", "10.0.2.2/24"))
         .hasMessageContaining("can't encrypt network safe: no-wireguard is missing");
     assertThat(host.place.directory()).doesNotExist();

@@ -28,7 +28,7 @@ final class ServiceFlags {
               "publish",
               'p',
               "port",
-              "Publish a port: [PUBLISHED:]TARGET[/tcp|udp], or"
+              "Publish a port: [PUBLISHED:]TARGET[/tcp|udp|sctp], or"
                   + " published=,target=,protocol=,mode=ingress|host; the long form also takes"
                   + " proxy-protocol=v1|v2, policy=local, affinity=client, app=http,"
                   + " max-rate=N, max-connections=N")

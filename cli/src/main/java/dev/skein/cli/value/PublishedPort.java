@@ -9,7 +9,7 @@ import java.util.Locale;
 ///
 /// @param published the port on the nodes, 1-65535; 0 lets the cluster choose
 /// @param target the task's port, 1-65535
-/// @param protocol `tcp` or `udp`
+/// @param protocol `tcp`, `udp` or `sctp`
 /// @param mode `ingress` (every node, balanced) or `host` (the task's node only)
 /// @param options the [PortOption]s in the API's format
 public record PublishedPort(
@@ -122,10 +122,10 @@ public record PublishedPort(
 
   private static String checkProtocol(String value) {
     return switch (value) {
-      case "tcp", "udp" -> value;
+      case "tcp", "udp", "sctp" -> value;
       default ->
           throw new IllegalArgumentException(
-              "invalid protocol value '" + value + "': one of tcp, udp");
+              "invalid protocol value '" + value + "': one of tcp, udp, sctp");
     };
   }
 

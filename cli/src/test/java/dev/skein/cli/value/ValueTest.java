@@ -100,7 +100,7 @@ class ValueTest {
         "99999:80|invalid published port: \"99999\"",
         "x|invalid target port: \"x\"",
         "80/icmp|invalid protocol value 'icmp'",
-        "80/sctp|invalid protocol value 'sctp'",
+        "80/dccp|invalid protocol value 'dccp'",
         "127.0.0.1:80:80|host IP is not supported",
         "80-90:1-2|the same length",
         "1-65535|at most 1024",

@@ -113,8 +113,8 @@ class ProtoJsonTest {
         "{'EndpointSpec':{'Ports':[{'TargetPort':4294967296}]}} |"
             + " EndpointSpec.Ports[0].TargetPort: 4294967296 is out of range, expected 0 to"
             + " 4294967295",
-        "{'EndpointSpec':{'Ports':[{'Protocol':'sctp'}]}} |"
-            + " EndpointSpec.Ports[0].Protocol: invalid value \"sctp\", expected tcp, udp",
+        "{'EndpointSpec':{'Ports':[{'Protocol':'dccp'}]}} |"
+            + " EndpointSpec.Ports[0].Protocol: invalid value \"dccp\", expected tcp, udp, sctp",
         "{'UpdateConfig':{'Delay':'1s'}} | UpdateConfig.Delay: expected an integer, got \"1s\"",
         "{'UpdateConfig':{'MaxFailureRatio':'x'}} |"
             + " UpdateConfig.MaxFailureRatio: expected a number, got \"x\"",

@@ -3,6 +3,7 @@ package dev.skein.ingress.kernel;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.skein.ingress.PortKey;
+import dev.skein.model.Ports;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
@@ -18,8 +19,8 @@ record Conntrack(Namespace host) {
   /// Protocol, seconds left, published port, and the source of answers.
   private static final Pattern OPEN =
       Pattern.compile(
-          "(tcp|udp) +\\d+ (\\d+) (?!TIME_WAIT|CLOSE ).*? dport=(\\d+) .*?src=(\\S+) \\S+"
-              + " sport=(\\d+)");
+          "(tcp|udp|sctp) +\\d+ (\\d+) (?!TIME_WAIT|CLOSED? |NONE).*? dport=(\\d+) .*?src=(\\S+)"
+              + " \\S+ sport=(\\d+)");
 
   private static final String NOT_CLOSING = "--mark=" + Ruleset.ENTERED;
   private static final String MARK =
@@ -83,11 +84,12 @@ record Conntrack(Namespace host) {
         "--reply-port-src=" + route.target().getPort());
   }
 
-  /// Forgets a node's UDP flows and unanswered SYNs, so that their next packet finds another way.
+  /// Forgets a node's UDP flows and unanswered SYNs and INITs, so that the next finds another way.
   void deleteUnanswered(InetAddress node) throws IOException {
     var source = "--reply-src=" + node.getHostAddress();
     run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "tcp", "--state=SYN_SENT");
     run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "udp");
+    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "sctp", "--state=CLOSED");
   }
 
   void deleteAll() throws IOException {
@@ -95,9 +97,7 @@ record Conntrack(Namespace host) {
   }
 
   static PortKey port(String protocol, String number) {
-    return new PortKey(
-        Integer.parseInt(number),
-        protocol.equals("udp") ? Protocol.PROTOCOL_UDP : Protocol.PROTOCOL_TCP);
+    return new PortKey(Integer.parseInt(number), Ports.protocol(protocol));
   }
 
   private void run(Consumer<String> lines, String... command) throws IOException {

@@ -10,11 +10,13 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -60,11 +62,12 @@ public final class KernelMesh implements IngressMesh {
 
   private volatile Consumer<String> drained = task -> {};
   private volatile boolean wanted;
+  private volatile @Nullable Tunnel tunnel;
 
   // All guarded by this.
   private Map<PortKey, Planned> planned = Map.of();
   private @Nullable EndpointTable table;
-  private @Nullable Tunnel tunnel;
+
   private boolean watching;
 
   private boolean clean;
@@ -122,7 +125,23 @@ public final class KernelMesh implements IngressMesh {
       chores.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
       chores.repeat("repair its table and tunnel", this::repair, ROUND, PAUSE_MAX);
     }
-    return status;
+    return withSctp(status);
+  }
+
+  private static boolean isSctp(PortKey port) {
+    return port.protocol() == Protocol.PROTOCOL_SCTP;
+  }
+
+  /// Adds to the proxy's ports those that only the kernel serves.
+  private MeshStatus withSctp(MeshStatus status) {
+    if (status.complete() || tunnel == null || chores.failure(WRITE) != null) {
+      return status;
+    }
+    var listening = new HashSet<>(status.listening());
+    var failed = new HashMap<>(status.failed());
+    failed.keySet().stream().filter(KernelMesh::isSctp).forEach(listening::add);
+    failed.keySet().removeIf(KernelMesh::isSctp);
+    return new MeshStatus(listening, failed);
   }
 
   private static Stream<Endpoint> endpoints(EndpointTable of) {
@@ -150,7 +169,7 @@ public final class KernelMesh implements IngressMesh {
           plan = new Planned(port, Ruleset.rule(port, config.address(), probes::reach));
         }
         plans.put(port.key(), plan);
-        if (!status.failed().containsKey(port.key())) {
+        if (isSctp(port.key()) || !status.failed().containsKey(port.key())) {
           plan.rule().ifPresent(rule -> rules.put(port.key(), rule));
         }
       }
@@ -226,7 +245,7 @@ public final class KernelMesh implements IngressMesh {
 
   @Override
   public MeshStatus status() {
-    return proxy.status();
+    return withSctp(proxy.status());
   }
 
   @Override

@@ -5,6 +5,7 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.Affinity;
 import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.SessionAffinity;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -98,7 +99,7 @@ final class Ruleset {
   static String frame(Tunnel tunnel) {
     var sets = new StringBuilder();
     var rules = new StringBuilder();
-    for (var protocol : List.of("tcp", "udp")) {
+    for (var protocol : List.of("tcp", "udp", "sctp")) {
       for (var counter : Traffic.Counter.values()) {
         var name = protocol + "_" + counter;
         sets.append("set %s { type inet_service; size 65536; flags dynamic; }\n".formatted(name));
@@ -146,15 +147,8 @@ final class Ruleset {
       PublishedPort port, InetAddress self, Function<InetAddress, Reach> others) {
     Function<Endpoint, Reach> reach =
         each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress());
-    var ready =
-        port.endpointsFor(self).stream()
-            .filter(each -> each.ready() && reach.apply(each) != Reach.LOST)
-            .toList();
-    var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
-    if (ready.isEmpty()
-        || !proxyOptions.equals(PortOptions.getDefaultInstance())
-        || !ready.stream()
-            .allMatch(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)) {
+    var ready = choices(port, self, reach);
+    if (ready.isEmpty()) {
       return Optional.empty();
     }
     boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;
@@ -176,6 +170,25 @@ final class Ruleset {
                 ENTERED,
                 sticky ? "ip saddr & 0.0.0.255" : "numgen inc mod " + ready.size(),
                 String.join(", ", choices)));
+  }
+
+  /// The replicas among which the kernel chooses; none when the port needs the proxy.
+  private static List<Endpoint> choices(
+      PublishedPort port, InetAddress self, Function<Endpoint, Reach> reach) {
+    var ready = port.endpointsFor(self).stream().filter(Endpoint::ready).toList();
+    var reached =
+        ready.stream()
+            .filter(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)
+            .toList();
+    if (port.protocol() == Protocol.PROTOCOL_SCTP) {
+      // No proxy stands behind it, so a silent node is better than none.
+      return reached.isEmpty() ? ready.stream().filter(Ruleset::hasNamespace).toList() : reached;
+    }
+    var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
+    long living = ready.stream().filter(each -> reach.apply(each) != Reach.LOST).count();
+    return reached.size() == living && proxyOptions.equals(PortOptions.getDefaultInstance())
+        ? reached
+        : List.of();
   }
 
   static boolean hasNamespace(Endpoint endpoint) {

@@ -23,7 +23,7 @@ final class Traffic {
   }
 
   private static final Pattern SET =
-      Pattern.compile("set (tcp|udp)_(CONNECTIONS|FROM_CLIENTS|TO_CLIENTS) \\{([^}]*)");
+      Pattern.compile("set (tcp|udp|sctp)_(CONNECTIONS|FROM_CLIENTS|TO_CLIENTS) \\{([^}]*)");
   private static final Pattern ELEMENT =
       Pattern.compile("(\\d+) counter packets (\\d+) bytes (\\d+)");
 

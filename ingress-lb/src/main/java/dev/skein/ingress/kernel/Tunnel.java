@@ -124,7 +124,8 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
       return pathMtu - VXLAN_BYTES;
     }
     var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
-    return (underlay == null || underlay.isLoopback() ? ETHERNET_MTU : underlay.getMTU())
+    // Jumbo frames rarely reach every node.
+    return Math.min(ETHERNET_MTU, underlay == null ? ETHERNET_MTU : underlay.getMTU())
         - VXLAN_BYTES;
   }
 

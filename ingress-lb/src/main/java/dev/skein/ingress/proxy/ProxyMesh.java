@@ -9,7 +9,6 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
 import dev.skein.ingress.socket.Transport;
-import dev.skein.proto.v1.Protocol;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
@@ -176,10 +175,13 @@ public final class ProxyMesh implements IngressMesh {
     }
     var loop = loops.get(turn++ % loops.size());
     var listener =
-        port.protocol() == Protocol.PROTOCOL_UDP
-            ? new UdpListener(port, config, loop, descriptors)
-            : new TcpListener(
-                port, config, loop, loops, descriptors, service -> waiting.accept(service));
+        switch (port.protocol()) {
+          case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP ->
+              new TcpListener(
+                  port, config, loop, loops, descriptors, service -> waiting.accept(service));
+          case PROTOCOL_UDP -> new UdpListener(port, config, loop, descriptors);
+          case PROTOCOL_SCTP, UNRECOGNIZED -> new KernelPort(port, config, loop, descriptors);
+        };
     listener.pool.avoid(lost);
     return listener;
   }

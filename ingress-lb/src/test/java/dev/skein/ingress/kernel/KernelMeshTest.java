@@ -5,14 +5,23 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.EndpointTable;
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -169,6 +178,44 @@ class KernelMeshTest {
     Await.until(
         "the node is used again",
         () -> assertDoesNotThrow(site.first::ask).equals("far " + Site.CLIENT));
+  }
+
+  /// Sends bare packets, because few kernels have SCTP sockets.
+  @Test
+  void sctpAssociationsReachEachReplicaWithTheClientsAddress(@TempDir Path files)
+      throws IOException {
+    var port = new PublishedPort("web", Site.PORT, Protocol.PROTOCOL_SCTP, List.of(near, far));
+    var table = new EndpointTable(List.of(port));
+    assertThat(site.first.mesh.apply(table).listening()).containsExactly(port.key());
+    var tasks = List.of(site.namespace("near"), site.namespace("far"));
+    for (var task : tasks) {
+      task.nft(
+          "table ip seen { chain c { type filter hook input priority 0; ip saddr %s sctp dport 80 counter; }; }"
+              .formatted(Site.CLIENT));
+    }
+    for (int from = 5_000; from < 5_002; from++) {
+      var packet = Files.write(files.resolve("init"), sctpInit(from));
+      site.outside.run("socat", "-u", packet.toString(), "IP4-SENDTO:10.9.0.1:132");
+    }
+    for (var task : tasks) {
+      Await.until(
+          "the task has one",
+          () -> assertDoesNotThrow(() -> task.run("nft", "list ruleset")).contains("packets 1 "));
+    }
+    try (var alone = new ProxyMesh(MeshConfig.defaults(site.first.address), System::nanoTime)) {
+      assertThat(alone.apply(table).failed().get(port.key()))
+          .contains("only the kernel's mesh carries sctp");
+    }
+  }
+
+  /// RFC 9260, 3.1 and 3.3.2.
+  private static byte[] sctpInit(int sourcePort) {
+    var packet =
+        ByteBuffer.allocate(32).putShort((short) sourcePort).putShort((short) Site.PORT).putLong(0);
+    packet.put(HexFormat.of().parseHex("01000014000000010000ffff0001000100000001"));
+    var checksum = new CRC32C();
+    checksum.update(packet.array());
+    return packet.putInt(8, Integer.reverseBytes((int) checksum.getValue())).array();
   }
 
   @Test

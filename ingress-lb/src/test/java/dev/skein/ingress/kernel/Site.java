@@ -147,7 +147,7 @@ final class Site implements AutoCloseable {
               "address add %s peer 169.254.64.1 dev eth0".formatted(inside),
               "route add default via 169.254.64.1"));
       host.nft(
-          "add rule ip other tasks ip daddr %s meta l4proto { tcp, udp } th dport %d dnat to %s:%d"
+          "add rule ip other tasks ip daddr %s meta l4proto { tcp, udp, sctp } th dport %d dnat to %s:%d"
               .formatted(address.getHostAddress(), 20_000 + number, inside, TARGET));
       var tcp = space.call(() -> new ServerSocket(TARGET));
       var udp = space.call(() -> new DatagramSocket(TARGET));
@@ -269,7 +269,8 @@ final class Site implements AutoCloseable {
     }
   }
 
-  private Namespace namespace(String name) throws IOException {
+  /// Makes the namespace of a node or task, or finds it.
+  Namespace namespace(String name) throws IOException {
     var made = Namespace.create(directory.resolve(name));
     opened.add(made::delete);
     return made;

@@ -1,6 +1,7 @@
 package dev.skein.manager.allocate;
 
 import dev.skein.manager.plan.Endpoints;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -49,7 +50,7 @@ final class PublishedPorts {
     var wanted = service.getSpec().getEndpointSpec().getPortsList();
     for (var port : wanted) {
       if (!isDynamic(port) && !Endpoints.isHostMode(port)) {
-        var key = new Port(Endpoints.protocol(port), port.getPublishedPort());
+        var key = new Port(Ports.protocol(port), port.getPublishedPort());
         var holder = taken.get(key);
         if (holder != null && !holder.getId().equals(service.getId())) {
           return new Refused(conflict(key, holder));
@@ -70,9 +71,9 @@ final class PublishedPorts {
                 .formatted(
                     DYNAMIC_PORT_MIN,
                     DYNAMIC_PORT_MAX,
-                    Endpoints.text(Endpoints.protocol(port), port.getTargetPort())));
+                    Ports.text(Ports.protocol(port), port.getTargetPort())));
       }
-      mine.put(new Port(Endpoints.protocol(port), number), service);
+      mine.put(new Port(Ports.protocol(port), number), service);
       ports.add(explicit(port, number));
     }
     taken.values().removeIf(holder -> holder.getId().equals(service.getId()));
@@ -83,11 +84,11 @@ final class PublishedPorts {
   /// The port that the service had for this target before, or else the lowest free one; 0 for none.
   private int dynamic(
       Service service, PortConfig port, Map<Port, Service> taken, Map<Port, Service> mine) {
-    var protocol = Endpoints.protocol(port);
+    var protocol = Ports.protocol(port);
     for (var earlier : service.getEndpoint().getPortsList()) {
       var key = new Port(protocol, earlier.getPublishedPort());
       if (earlier.getTargetPort() == port.getTargetPort()
-          && Endpoints.protocol(earlier) == protocol
+          && Ports.protocol(earlier) == protocol
           && !Endpoints.isHostMode(earlier)
           && earlier.getPublishedPort() >= DYNAMIC_PORT_MIN
           && earlier.getPublishedPort() <= DYNAMIC_PORT_MAX
@@ -109,7 +110,7 @@ final class PublishedPorts {
 
   private static PortConfig explicit(PortConfig port, int number) {
     return port.toBuilder()
-        .setProtocol(Endpoints.protocol(port))
+        .setProtocol(Ports.protocol(port))
         .setPublishMode(
             Endpoints.isHostMode(port)
                 ? PublishMode.PUBLISH_MODE_HOST
@@ -127,7 +128,7 @@ final class PublishedPorts {
   private static String conflict(Port port, Service holder) {
     return "published port %s is in use by service %s%s"
         .formatted(
-            Endpoints.text(port.protocol(), port.number()),
+            Ports.text(port.protocol(), port.number()),
             holder.getSpec().getName(),
             holder.getPendingDelete() ? ", which is being removed" : "");
   }
@@ -139,12 +140,12 @@ final class PublishedPorts {
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!Endpoints.isHostMode(port)) {
-            known.put(new Port(Endpoints.protocol(port), port.getPublishedPort()), service);
+            known.put(new Port(Ports.protocol(port), port.getPublishedPort()), service);
           }
         }
         for (var port : service.getSpec().getEndpointSpec().getPortsList()) {
           if (Endpoints.isHostMode(port)) {
-            hostPorts.add(new Port(Endpoints.protocol(port), port.getPublishedPort()));
+            hostPorts.add(new Port(Ports.protocol(port), port.getPublishedPort()));
           }
         }
       }

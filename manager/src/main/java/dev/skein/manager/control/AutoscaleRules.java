@@ -5,6 +5,7 @@ import static dev.skein.manager.control.Rejection.invalid;
 import com.google.protobuf.Duration;
 import dev.skein.manager.plan.Endpoints;
 import dev.skein.model.Defaults;
+import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.Protocol;
@@ -92,7 +93,6 @@ final class AutoscaleRules {
   private static boolean hasMeshPort(ServiceSpec spec) {
     return spec.getEndpointSpec().getPortsList().stream()
         .anyMatch(
-            port ->
-                !Endpoints.isHostMode(port) && Endpoints.protocol(port) == Protocol.PROTOCOL_TCP);
+            port -> !Endpoints.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP);
   }
 }

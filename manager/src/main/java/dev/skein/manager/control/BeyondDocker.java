@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageOrBuilder;
 import dev.skein.manager.plan.Endpoints;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Options;
 import dev.skein.proto.v1.PortConfig;
@@ -52,7 +53,7 @@ final class BeyondDocker {
             old ->
                 old.getTargetPort() == port.getTargetPort()
                     && old.getPublishedPort() == port.getPublishedPort()
-                    && Endpoints.protocol(old) == Endpoints.protocol(port)
+                    && Ports.protocol(old) == Ports.protocol(port)
                     && !Endpoints.isHostMode(port))
         .findFirst()
         .ifPresent(old -> keep(old, given));

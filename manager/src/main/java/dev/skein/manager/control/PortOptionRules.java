@@ -3,6 +3,7 @@ package dev.skein.manager.control;
 import static dev.skein.manager.control.Rejection.invalid;
 
 import dev.skein.manager.plan.Endpoints;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
@@ -19,7 +20,7 @@ final class PortOptionRules {
 
   static void check(PortConfig port) throws Rejection {
     var options = port.getOptions();
-    var name = Endpoints.text(Endpoints.protocol(port), port.getTargetPort());
+    var name = Ports.text(Ports.protocol(port), port.getTargetPort());
     if (!port.getTaskAddr().isEmpty()) {
       throw invalid("port %s has a TaskAddr: only nodes set it", name);
     }
@@ -34,9 +35,13 @@ final class PortOptionRules {
         || options.getApp() == AppProtocol.UNRECOGNIZED) {
       throw invalid("port %s has an unknown proxy-protocol, policy, affinity or app", name);
     }
-    if (port.getProtocol() == Protocol.PROTOCOL_UDP
+    if (Ports.protocol(port) != Protocol.PROTOCOL_TCP
         && (options.getProxyProtocolValue() != 0 || options.getAppValue() != 0)) {
       throw invalid("port %s can't have proxy-protocol or app: they need protocol=tcp", name);
+    }
+    if (port.getProtocol() == Protocol.PROTOCOL_SCTP
+        && (options.getMaxRate() != 0 || options.getMaxConnections() != 0)) {
+      throw invalid("port %s can't have max-rate or max-connections: they need tcp or udp", name);
     }
     checkLimit("max-rate", options.getMaxRate(), name);
     checkLimit("max-connections", options.getMaxConnections(), name);

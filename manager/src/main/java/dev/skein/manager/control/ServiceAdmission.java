@@ -16,6 +16,7 @@ import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
+import dev.skein.model.Ports;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AutoscaleStatus;
@@ -430,7 +431,7 @@ final class ServiceAdmission {
     var bothOnHosts = Endpoints.isHostMode(port) && Endpoints.isHostMode(taken);
     if (!bothOnHosts
         && port.getPublishedPort() == taken.getPublishedPort()
-        && Endpoints.protocol(port) == Endpoints.protocol(taken)) {
+        && Ports.protocol(port) == Ports.protocol(taken)) {
       throw invalid(
           "port '%d' is already in use by service '%s' (%s) as %s port: publish another one",
           port.getPublishedPort(),

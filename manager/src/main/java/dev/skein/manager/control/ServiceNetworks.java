@@ -4,10 +4,13 @@ import static dev.skein.manager.control.Rejection.invalid;
 import static dev.skein.manager.control.Rejection.precondition;
 
 import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.plan.Endpoints;
+import dev.skein.manager.plan.TaskContent;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
@@ -26,8 +29,10 @@ final class ServiceNetworks {
           "service needs ingress network, but no ingress network is present: create one with"
               + " --ingress");
     }
+    checkSctp(spec);
     var count = spec.getTaskTemplate().getNetworksCount();
     if (count == 0) {
+
       return spec;
     }
     if (count > NETWORKS_MAX) {
@@ -44,7 +49,25 @@ final class ServiceNetworks {
       joined.add(network);
       config.setTarget(network.getId()).setEncrypted(Networks.isEncrypted(network.getSpec()));
     }
+
     return resolved.build();
+  }
+
+  /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace.
+  private static void checkSctp(ServiceSpec spec) throws Rejection {
+    var task = spec.getTaskTemplate();
+    var onHost =
+        task.getNetworksCount() == 0
+            ? task.getRuntime().equals(TaskContent.PROCESS)
+            : Networks.joins(task, Networks.HOST);
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (onHost && port.getProtocol() == Protocol.PROTOCOL_SCTP && !Endpoints.isHostMode(port)) {
+        throw invalid(
+            "the routing mesh can't carry port %d/sctp to tasks on the network host: use another"
+                + " --network, such as bridge, or mode=host",
+            port.getTargetPort());
+      }
+    }
   }
 
   private static void check(NetworkAttachmentConfig config, Network network, int count)

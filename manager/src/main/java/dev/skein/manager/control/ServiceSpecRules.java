@@ -10,6 +10,7 @@ import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.template.TaskTemplates;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
+import dev.skein.model.Ports;
 import dev.skein.model.template.TemplateException;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.EndpointSpec;
@@ -250,10 +251,10 @@ final class ServiceSpecRules {
             port.getTargetPort());
       }
       if (port.getPublishedPort() != 0
-          && !published.add(new Published(Endpoints.protocol(port), port.getPublishedPort()))) {
+          && !published.add(new Published(Ports.protocol(port), port.getPublishedPort()))) {
         throw invalid(
             "EndpointSpec: duplicate published ports provided: %s",
-            Endpoints.text(Endpoints.protocol(port), port.getPublishedPort()));
+            Ports.text(Ports.protocol(port), port.getPublishedPort()));
       }
     }
   }
@@ -271,7 +272,7 @@ final class ServiceSpecRules {
     }
     if (port.getProtocol() == Protocol.UNRECOGNIZED) {
       throw invalid(
-          "unknown protocol %d of port %d: use tcp or udp",
+          "unknown protocol %d of port %d: use tcp, udp or sctp",
           port.getProtocolValue(), port.getTargetPort());
     }
     if (port.getPublishMode() == PublishMode.UNRECOGNIZED) {

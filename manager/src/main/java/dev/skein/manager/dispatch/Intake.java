@@ -297,11 +297,16 @@ public final class Intake {
 
   /// The status as a cluster of this feature level can store it.
   static TaskStatus atLevel(int level, TaskStatus status) {
-    if (level >= Feature.FEATURE_NETWORKS_VALUE) {
+    if (level >= Feature.FEATURE_OPERATIONS_VALUE) {
       return status;
     }
-    var older = status.toBuilder();
-    older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
+    var older = status.toBuilder().clearPorts();
+    status.getPortsList().stream()
+        .filter(port -> port.getProtocol() != Protocol.PROTOCOL_SCTP)
+        .forEach(older::addPorts);
+    if (level < Feature.FEATURE_NETWORKS_VALUE) {
+      older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
+    }
     return older.build();
   }
 

@@ -2,6 +2,7 @@ package dev.skein.manager.dispatch;
 
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Defaults;
+import dev.skein.model.Ports;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.HealthState;
@@ -11,7 +12,6 @@ import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -156,8 +156,7 @@ final class MeshTable {
 
   private static boolean isBehind(PortConfig port, PortConfig published) {
     return port.getTargetPort() == published.getTargetPort()
-        && (port.getProtocol() == Protocol.PROTOCOL_UDP)
-            == (published.getProtocol() == Protocol.PROTOCOL_UDP);
+        && Ports.protocol(port) == Ports.protocol(published);
   }
 
   /// Whether the task is an endpoint, ready or draining.

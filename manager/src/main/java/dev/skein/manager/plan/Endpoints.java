@@ -2,7 +2,6 @@ package dev.skein.manager.plan;
 
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.Revisions;
@@ -29,20 +28,8 @@ public final class Endpoints {
         earlier == null ? service.getSpec().getTaskTemplate() : earlier.getTask());
   }
 
-  /// The port's protocol; TCP by default.
-  public static Protocol protocol(PortConfig port) {
-    return port.getProtocol() == Protocol.PROTOCOL_UNSPECIFIED
-        ? Protocol.PROTOCOL_TCP
-        : port.getProtocol();
-  }
-
   /// Whether the port is published on the task's own node only.
   public static boolean isHostMode(PortConfig port) {
     return port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST;
-  }
-
-  /// A port as users write it, for example `8080/tcp`.
-  public static String text(Protocol protocol, int port) {
-    return port + (protocol == Protocol.PROTOCOL_UDP ? "/udp" : "/tcp");
   }
 }

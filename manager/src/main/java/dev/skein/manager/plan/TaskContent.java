@@ -1,6 +1,7 @@
 package dev.skein.manager.plan;
 
 import dev.skein.model.Defaults;
+import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointMode;
@@ -180,7 +181,7 @@ public final class TaskContent {
     // Options concern only the mesh, so changing them replaces no task.
     return port.toBuilder()
         .clearOptions()
-        .setProtocol(Endpoints.protocol(port))
+        .setProtocol(Ports.protocol(port))
         .setPublishMode(
             Endpoints.isHostMode(port)
                 ? PublishMode.PUBLISH_MODE_HOST

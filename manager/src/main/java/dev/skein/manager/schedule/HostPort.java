@@ -1,6 +1,7 @@
 package dev.skein.manager.schedule;
 
 import dev.skein.manager.plan.Endpoints;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Protocol;
 import java.util.ArrayList;
@@ -14,7 +15,7 @@ public record HostPort(Protocol protocol, int port) {
     var ports = new ArrayList<HostPort>(0);
     for (var port : endpoint.getPortsList()) {
       if (Endpoints.isHostMode(port) && port.getPublishedPort() != 0) {
-        ports.add(new HostPort(Endpoints.protocol(port), port.getPublishedPort()));
+        ports.add(new HostPort(Ports.protocol(port), port.getPublishedPort()));
       }
     }
     return List.copyOf(ports);

@@ -1,8 +1,8 @@
 package dev.skein.manager.schedule;
 
 import dev.skein.manager.plan.Dirty;
-import dev.skein.manager.plan.Endpoints;
 import dev.skein.manager.plan.NodeNames;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
@@ -97,10 +97,11 @@ public final class PlacementReasons {
                       .collect(Collectors.joining(" or ")));
       case NETWORK ->
           "the node cannot join the service's networks: " + requirements.networkLack(node);
+      case SCTP -> "the service publishes an SCTP port, but " + Ports.NO_SCTP;
       case HOST_PORT ->
           "a host port is in use there, one of "
               + requirements.hostPorts().stream()
-                  .map(port -> Endpoints.text(port.protocol(), port.port()))
+                  .map(port -> Ports.text(port.protocol(), port.port()))
                   .collect(Collectors.joining(", "));
       case MAX_REPLICAS ->
           "it has %d tasks of the service, the most that a node may have"

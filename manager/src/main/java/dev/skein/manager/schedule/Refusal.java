@@ -12,6 +12,7 @@ public enum Refusal {
   CONSTRAINTS("scheduling constraints not satisfied"),
   PLATFORM("unsupported platform"),
   NETWORK("networks not available"),
+  SCTP("SCTP not available"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");
@@ -34,6 +35,7 @@ public enum Refusal {
           CONSTRAINTS,
           PLATFORM,
           NETWORK,
+          SCTP,
           HOST_PORT,
           MAX_REPLICAS,
           STARTING ->

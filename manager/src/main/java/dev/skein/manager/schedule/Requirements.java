@@ -4,6 +4,7 @@ import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.state.ClusterState;
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// The requirements of one revision of a service on a node, parsed once for many nodes.
 ///
 /// @param constraints constraints that must all hold; null when one of them can't hold anywhere
+/// @param sctp whether it publishes an SCTP port
 /// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
 /// @param maxReplicasPerNode 0 for no limit
 /// @param placement the placement as written, for explanations and for its strategy
@@ -35,6 +38,7 @@ public record Requirements(
     Resources reservations,
     List<HostPort> hostPorts,
     List<NetworkAttachmentConfig> networks,
+    boolean sctp,
     List<String> spreadOver,
     long maxReplicasPerNode,
     Placement placement,
@@ -54,6 +58,8 @@ public record Requirements(
         task.getResources().getReservations(),
         HostPort.of(revision.getEndpoint()),
         task.getNetworksList(),
+        revision.getEndpoint().getPortsList().stream()
+            .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
         placement.getPreferencesList().stream()
             .map(preference -> preference.getSpread().getSpreadDescriptor())
             .toList(),
@@ -116,6 +122,9 @@ public record Requirements(
     }
     if (networkLack(node) != null) {
       return Refusal.NETWORK;
+    }
+    if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
+      return Refusal.SCTP;
     }
     if (!constraintsHold(node)) {
       return Refusal.CONSTRAINTS;

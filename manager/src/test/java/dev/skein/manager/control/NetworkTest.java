@@ -8,6 +8,7 @@ import dev.skein.manager.explain.ServiceExplanation;
 import dev.skein.manager.plan.World;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ContainerAttachment;
@@ -21,6 +22,7 @@ import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
@@ -262,6 +264,28 @@ class NetworkTest {
     network(spec("twin", "10.1.0.0/24"));
     assertThatThrownBy(() -> service(replicated("web", 1), one, other))
         .hasMessageContaining(reason);
+  }
+
+  @Test
+  void anSctpPortNeedsANamespaceAndANodeWithSctp() throws Rejection {
+    var spec = replicated("signal", 2);
+    var port =
+        spec.getEndpointSpecBuilder()
+            .addPortsBuilder()
+            .setTargetPort(80)
+            .setProtocol(Protocol.PROTOCOL_SCTP);
+    assertThatThrownBy(() -> service(spec.clone(), "host"))
+        .hasMessageContaining("can't carry port 80/sctp");
+    port.getOptionsBuilder().setMaxRate(1);
+    assertThatThrownBy(() -> service(spec.clone(), "bridge"))
+        .hasMessageContaining("need tcp or udp");
+    port.clearOptions();
+    service(spec, "bridge");
+    assertThat(world.state().tasksOfService("signal"))
+        .anyMatch(task -> task.getStatus().getErr().contains("SCTP not available"));
+    world.node("n2", node -> able(able(node, Networks.OVERLAY_CAPABILITY), Ports.SCTP_CAPABILITY));
+    world.work();
+    assertThat(world.running("signal")).extracting(Task::getNodeId).containsExactly("n2", "n2");
   }
 
   @Test

@@ -4,11 +4,11 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -48,7 +48,7 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
           new PublishedPort(
               service.getServiceId(),
               port.getPublishedPort(),
-              protocol(port),
+              Ports.protocol(port),
               List.copyOf(behind.values()),
               service.hasHoldTime() ? Times.duration(service.getHoldTime()) : null,
               port.getOptions()));
@@ -111,18 +111,12 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
   private static @Nullable PortConfig portFor(MeshEndpoint endpoint, PortConfig published) {
     for (var port : endpoint.getPortsList()) {
       if (port.getTargetPort() == published.getTargetPort()
-          && protocol(port) == protocol(published)
+          && Ports.protocol(port) == Ports.protocol(published)
           && port.getPublishedPort() > 0
           && port.getPublishedPort() <= PublishedPort.PORT_MAX) {
         return port;
       }
     }
     return null;
-  }
-
-  private static Protocol protocol(PortConfig port) {
-    return port.getProtocol() == Protocol.PROTOCOL_UDP
-        ? Protocol.PROTOCOL_UDP
-        : Protocol.PROTOCOL_TCP;
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.worker.agent;
 
+import dev.skein.model.Ports;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.PortConfig;
@@ -105,7 +106,7 @@ final class Prober {
   private InetSocketAddress target(WorkerTask task, List<String> words) throws IOException {
     var ports =
         task.status().getPortsList().stream()
-            .filter(port -> port.getProtocol() != Protocol.PROTOCOL_UDP)
+            .filter(port -> Ports.protocol(port) == Protocol.PROTOCOL_TCP)
             .toList();
     if (words.isEmpty() && ports.isEmpty()) {
       throw new IOException("the health check names no port and the task has none");

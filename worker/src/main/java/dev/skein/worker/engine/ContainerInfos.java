@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Timestamp;
 import dev.skein.model.Mounts;
+import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerInfo;
@@ -14,7 +15,6 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.PortBinding;
 import dev.skein.proto.v1.PortBindings;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
@@ -164,7 +164,7 @@ final class ContainerInfos {
                 .setHostIp("0.0.0.0")
                 .setHostPort(Integer.toString(port.getPublishedPort()));
         bindings.merge(
-            port.getTargetPort() + (port.getProtocol() == Protocol.PROTOCOL_UDP ? "/udp" : "/tcp"),
+            Ports.text(port.getProtocol(), port.getTargetPort()),
             PortBindings.newBuilder().addElements(binding).build(),
             (some, more) -> some.toBuilder().mergeFrom(more).build());
       }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSpec;
@@ -32,7 +33,7 @@ import java.util.stream.Stream;
 /// Reads the options of `docker run` as a task. Pure. Whatever a task can't do is refused with an
 /// [IllegalArgumentException].
 final class RunOptions {
-  private static final Pattern PORT = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp))?");
+  private static final Pattern PORT = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp|sctp))?");
   private static final int PORT_MAX = 65_535;
   private static final int PORTS_MAX = 1024;
 
@@ -158,7 +159,9 @@ final class RunOptions {
     bindings.forEach(
         (target, published) -> {
           var port = PORT.matcher(target);
-          require(port.matches(), "invalid port " + target + ": expected NUMBER/tcp or NUMBER/udp");
+          require(
+              port.matches(),
+              "invalid port " + target + ": expected NUMBER/tcp, NUMBER/udp or NUMBER/sctp");
           for (var binding : published.getElementsList()) {
             require(
                 Set.of("", "0.0.0.0").contains(binding.getHostIp()),
@@ -167,7 +170,9 @@ final class RunOptions {
                 PortConfig.newBuilder()
                     .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
                     .setProtocol(
-                        "udp".equals(port.group(2)) ? Protocol.PROTOCOL_UDP : Protocol.PROTOCOL_TCP)
+                        port.group(2) == null
+                            ? Protocol.PROTOCOL_TCP
+                            : Ports.protocol(port.group(2)))
                     .setTargetPort(portNumber(port.group(1), 1))
                     .setPublishedPort(
                         binding.getHostPort().isEmpty() ? 0 : portNumber(binding.getHostPort(), 0))

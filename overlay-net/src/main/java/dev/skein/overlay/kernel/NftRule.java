@@ -5,6 +5,7 @@ import static dev.skein.overlay.kernel.NftExpressions.load;
 import static dev.skein.overlay.kernel.NftExpressions.payload;
 
 import dev.skein.overlay.kernel.NftBatch.Column;
+import dev.skein.proto.v1.Protocol;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -48,6 +49,18 @@ public final class NftRule {
 
   private NftRule(List<Function<NftBatch, Body>> expressions) {
     this.expressions = expressions;
+  }
+
+  /// The number of a port's protocol, for [#protocol].
+  ///
+  /// @throws IllegalArgumentException if this program does not know the protocol
+  public static int number(Protocol protocol) {
+    return switch (protocol) {
+      case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP -> TCP;
+      case PROTOCOL_UDP -> UDP;
+      case PROTOCOL_SCTP -> SCTP;
+      case UNRECOGNIZED -> throw new IllegalArgumentException("a port has an unknown protocol");
+    };
   }
 
   /// `meta l4proto NUMBER`

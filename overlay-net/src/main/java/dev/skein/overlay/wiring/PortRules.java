@@ -50,12 +50,7 @@ final class PortRules {
 
   private record Port(Underlay node, PortConfig config, int uplink) {
     int protocol() {
-      return switch (config.getProtocol()) {
-        case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP -> NftRule.TCP;
-        case PROTOCOL_UDP -> NftRule.UDP;
-        case UNRECOGNIZED ->
-            throw new IllegalArgumentException("unknown protocol " + config.getProtocolValue());
-      };
+      return NftRule.number(config.getProtocol());
     }
 
     NftRule match() {

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// The mesh in the kernel: an nftables table that takes new connections before the proxy sees them,
 /// and keeps the clients' addresses.
 ///
-/// The proxy behind it reserves every port and serves all that the kernel leaves; [Ruleset#rule]
+/// The proxy behind it reserves every port and serves all that the kernel leaves; [PortChain#of]
 /// decides. The kernel is touched only while some endpoint has a network namespace of its own.
 /// Closing leaves the rules in place, so clients are served while the daemon restarts; an empty
 /// table removes them.
@@ -47,7 +47,7 @@ public final class KernelMesh implements IngressMesh {
 
   private static final String WRITE = "write the rules that keep clients' addresses";
 
-  private record Planned(PublishedPort port, Optional<String> rule) {}
+  private record Planned(PublishedPort port, Optional<PortChain> chain) {}
 
   private final ProxyMesh proxy;
   private final MeshConfig config;
@@ -115,7 +115,7 @@ public final class KernelMesh implements IngressMesh {
       return status();
     }
     table = next;
-    wanted = endpoints(next).anyMatch(Ruleset::hasNamespace);
+    wanted = endpoints(next).anyMatch(PortChain::hasNamespace);
     sweeper.expect(next);
     var status = proxy.apply(next);
     follow(status);
@@ -162,20 +162,20 @@ public final class KernelMesh implements IngressMesh {
       remove();
     } else if (tunnel != null) {
       var plans = HashMap.<PortKey, Planned>newHashMap(table.ports().size());
-      var rules = HashMap.<PortKey, String>newHashMap(table.ports().size());
+      var chains = HashMap.<PortKey, PortChain>newHashMap(table.ports().size());
       for (var port : table.ports()) {
         var plan = planned.get(port.key());
         if (plan == null || !plan.port().equals(port)) {
-          plan = new Planned(port, Ruleset.rule(port, config.address(), probes::reach));
+          plan = new Planned(port, PortChain.of(port, config.address(), probes::reach));
         }
         plans.put(port.key(), plan);
         if (isSctp(port.key()) || !status.failed().containsKey(port.key())) {
-          plan.rule().ifPresent(rule -> rules.put(port.key(), rule));
+          plan.chain().ifPresent(chain -> chains.put(chain.port(), chain));
         }
       }
       planned = plans;
       clean = false;
-      nft.write(tunnel, rules);
+      nft.write(tunnel, chains);
     }
   }
 
@@ -260,7 +260,7 @@ public final class KernelMesh implements IngressMesh {
     }
     chores.close();
     chores.attempt("close its probes", probes::clear);
-    nft.close();
+    chores.attempt("close its socket", nft::close);
     proxy.close();
   }
 

@@ -2,11 +2,13 @@ package dev.skein.ingress.kernel;
 
 import dev.skein.ingress.PortKey;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Nftables;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,7 +21,7 @@ final class NftTable implements AutoCloseable {
   private static final long LIST_SECONDS_MAX = 2;
 
   private final Namespace host;
-  private final NftSession session;
+
   private final Traffic traffic;
 
   /// Held while the tunnel changes. Taken after this object's lock, or alone.
@@ -31,11 +33,12 @@ final class NftTable implements AutoCloseable {
   /// Differs for each table that the kernel has had.
   private final AtomicInteger generation = new AtomicInteger();
 
-  private Map<PortKey, String> written = Map.of();
+  private Map<PortKey, PortChain> written = Map.of();
+  private @Nullable Nftables netlink;
 
   NftTable(Namespace host, Traffic traffic) {
     this.host = host;
-    this.session = new NftSession(host);
+
     this.traffic = traffic;
   }
 
@@ -50,10 +53,13 @@ final class NftTable implements AutoCloseable {
   }
 
   /// Writes the ports that changed, or the whole table when that is not enough.
-  synchronized void write(Tunnel tunnel, Map<PortKey, String> rules) throws IOException {
+  synchronized void write(Tunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
     if (tunnel.equals(writtenFor)) {
       try {
-        session.apply(Ruleset.changes(written, rules));
+        if (netlink == null) {
+          netlink = new Nftables(host);
+        }
+        netlink.commit(PortChain.changes(written, rules));
         written = rules;
         return;
       } catch (IOException e) {
@@ -124,14 +130,14 @@ final class NftTable implements AutoCloseable {
     replace(tunnel, written);
   }
 
-  private void replace(Tunnel tunnel, Map<PortKey, String> rules) throws IOException {
+  private void replace(Tunnel tunnel, Map<PortKey, PortChain> rules) throws IOException {
     try {
       // Without this program no drain would know its end.
       host.run("conntrack", "--count");
       host.nft(
           Ruleset.DELETE
               + Ruleset.frame(tunnel)
-              + String.join("\n", Ruleset.changes(Map.of(), rules)));
+              + rules.values().stream().map(PortChain::script).collect(Collectors.joining()));
       // After the table, which keeps strangers out of the tunnel.
       synchronized (tunnelLock) {
         tunnel.ensure();
@@ -150,7 +156,7 @@ final class NftTable implements AutoCloseable {
   /// Removes table and tunnel.
   synchronized void delete() throws IOException {
     writtenFor = null;
-    session.close();
+    close();
     host.nft(Ruleset.DELETE);
     synchronized (tunnelLock) {
       Tunnel.remove(host);
@@ -159,7 +165,11 @@ final class NftTable implements AutoCloseable {
 
   /// Leaves the table in the kernel.
   @Override
-  public synchronized void close() {
-    session.close();
+  public synchronized void close() throws IOException {
+    var open = netlink;
+    netlink = null;
+    if (open != null) {
+      open.close();
+    }
   }
 }

@@ -1,27 +1,14 @@
 package dev.skein.ingress.kernel;
 
-import dev.skein.ingress.Endpoint;
-import dev.skein.ingress.PortKey;
-import dev.skein.ingress.PublishedPort;
-import dev.skein.ingress.balance.Affinity;
-import dev.skein.proto.v1.PortOptions;
-import dev.skein.proto.v1.Protocol;
-import dev.skein.proto.v1.SessionAffinity;
-import java.net.Inet4Address;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// The text of the mesh's nftables table, made only of numbers and parsed addresses. Pure.
 final class Ruleset {
-  static final String TABLE = "ip skein_mesh";
+  static final String NAME = "skein_mesh";
+  static final String TABLE = "ip " + NAME;
 
   /// The conntrack mark of connections that entered the mesh on this node.
   static final int ENTERED = Peer.FIRST_MARK + Peer.INDEXES;
@@ -138,100 +125,5 @@ final class Ruleset {
 
   private static long occurrences(String text, String part) {
     return Pattern.compile(part, Pattern.LITERAL).matcher(text).results().count();
-  }
-
-  /// The rule that spreads a port's new connections; empty when the port needs the proxy.
-  ///
-  /// @param others whether the tunnel reaches another node
-  static Optional<String> rule(
-      PublishedPort port, InetAddress self, Function<InetAddress, Reach> others) {
-    Function<Endpoint, Reach> reach =
-        each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress());
-    var ready = choices(port, self, reach);
-    if (ready.isEmpty()) {
-      return Optional.empty();
-    }
-    boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;
-    var choices = new ArrayList<String>();
-    for (int i = 0; i < (sticky ? Affinity.BUCKETS : ready.size()); i++) {
-      var to = target(sticky ? Collections.max(ready, Affinity.order(i)) : ready.get(i), self);
-      choices.add(
-          (sticky ? "0.0.0." : "")
-              + i
-              + " : "
-              + to.getAddress().getHostAddress()
-              + " . "
-              + to.getPort());
-    }
-    return Optional.of(
-        "meta l4proto %s ct mark set %s dnat to %s map { %s }"
-            .formatted(
-                port.key().protocolName(),
-                ENTERED,
-                sticky ? "ip saddr & 0.0.0.255" : "numgen inc mod " + ready.size(),
-                String.join(", ", choices)));
-  }
-
-  /// The replicas among which the kernel chooses; none when the port needs the proxy.
-  private static List<Endpoint> choices(
-      PublishedPort port, InetAddress self, Function<Endpoint, Reach> reach) {
-    var ready = port.endpointsFor(self).stream().filter(Endpoint::ready).toList();
-    var reached =
-        ready.stream()
-            .filter(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)
-            .toList();
-    if (port.protocol() == Protocol.PROTOCOL_SCTP) {
-      // No proxy stands behind it, so a silent node is better than none.
-      return reached.isEmpty() ? ready.stream().filter(Ruleset::hasNamespace).toList() : reached;
-    }
-    var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
-    long living = ready.stream().filter(each -> reach.apply(each) != Reach.LOST).count();
-    return reached.size() == living && proxyOptions.equals(PortOptions.getDefaultInstance())
-        ? reached
-        : List.of();
-  }
-
-  static boolean hasNamespace(Endpoint endpoint) {
-    var inside = endpoint.inside();
-    return inside != null && inside.getAddress() instanceof Inet4Address;
-  }
-
-  /// Where this node sends the endpoint's packets. A node translates a connection only once, so it
-  /// addresses its own tasks directly.
-  static InetSocketAddress target(Endpoint endpoint, InetAddress self) {
-    var inside = endpoint.inside();
-    return inside != null && endpoint.isOn(self) ? inside : endpoint.address();
-  }
-
-  /// The commands that turn one set of ports' rules into another.
-  static List<String> changes(Map<PortKey, String> before, Map<PortKey, String> after) {
-    var commands = new ArrayList<String>();
-    for (var key : before.keySet()) {
-      if (!after.containsKey(key)) {
-        commands.add(
-            "delete element %s ports { %s . %s }".formatted(TABLE, key.protocolName(), key.port()));
-        commands.add("delete chain %s %s".formatted(TABLE, chain(key)));
-      }
-    }
-    after.forEach(
-        (key, rule) -> {
-          if (rule.equals(before.get(key))) {
-            return;
-          }
-          if (before.containsKey(key)) {
-            commands.add("flush chain %s %s".formatted(TABLE, chain(key)));
-          } else {
-            commands.add("add chain %s %s".formatted(TABLE, chain(key)));
-            commands.add(
-                "add element %s ports { %s . %s : goto %s }"
-                    .formatted(TABLE, key.protocolName(), key.port(), chain(key)));
-          }
-          commands.add("add rule %s %s %s".formatted(TABLE, chain(key), rule));
-        });
-    return commands;
-  }
-
-  private static String chain(PortKey key) {
-    return "port_" + key.protocolName() + "_" + key.port();
   }
 }

@@ -128,7 +128,7 @@ final class Sweeper {
     for (var port : table.ports()) {
       if (ports.contains(port.key())) {
         for (var each : port.endpoints()) {
-          endpoints.put(new Route(port.key(), Ruleset.target(each, config.address())), each);
+          endpoints.put(new Route(port.key(), PortChain.target(each, config.address())), each);
         }
       }
     }

@@ -1,0 +1,144 @@
+package dev.skein.ingress.kernel;
+
+import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.PortKey;
+import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.balance.Affinity;
+import dev.skein.overlay.kernel.NftBatch;
+import dev.skein.overlay.kernel.NftRule;
+import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.SessionAffinity;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.StringJoiner;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+
+/// The chain that spreads one port's new connections. Pure.
+///
+/// @param sticky whether the last byte of the client's address is the index of its target;
+///     otherwise the targets take turns
+record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) {
+  /// The port's chain; empty when the port needs the proxy.
+  ///
+  /// @param others whether the tunnel reaches another node
+  static Optional<PortChain> of(
+      PublishedPort port, InetAddress self, Function<InetAddress, Reach> others) {
+    var ready =
+        choices(
+            port,
+            self,
+            each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress()));
+    if (ready.isEmpty()) {
+      return Optional.empty();
+    }
+    boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;
+    var chosen =
+        sticky
+            ? IntStream.range(0, Affinity.BUCKETS)
+                .mapToObj(i -> Collections.max(ready, Affinity.order(i)))
+            : ready.stream();
+    return Optional.of(
+        new PortChain(port.key(), sticky, chosen.map(each -> target(each, self)).toList()));
+  }
+
+  /// The replicas among which the kernel chooses; none when the port needs the proxy.
+  private static List<Endpoint> choices(
+      PublishedPort port, InetAddress self, Function<Endpoint, Reach> reach) {
+    var ready = port.endpointsFor(self).stream().filter(Endpoint::ready).toList();
+    var reached =
+        ready.stream()
+            .filter(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)
+            .toList();
+    if (port.protocol() == Protocol.PROTOCOL_SCTP) {
+      // No proxy stands behind it, so a silent node is better than none.
+      return reached.isEmpty() ? ready.stream().filter(PortChain::hasNamespace).toList() : reached;
+    }
+    var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
+    long living = ready.stream().filter(each -> reach.apply(each) != Reach.LOST).count();
+    return reached.size() == living && proxyOptions.equals(PortOptions.getDefaultInstance())
+        ? reached
+        : List.of();
+  }
+
+  static boolean hasNamespace(Endpoint endpoint) {
+    var inside = endpoint.inside();
+    return inside != null && inside.getAddress() instanceof Inet4Address;
+  }
+
+  /// Where this node sends the endpoint's packets. A node translates a connection only once, so it
+  /// addresses its own tasks directly.
+  static InetSocketAddress target(Endpoint endpoint, InetAddress self) {
+    var inside = endpoint.inside();
+    return inside != null && endpoint.isOn(self) ? inside : endpoint.address();
+  }
+
+  /// The transaction that turns one set of chains into another.
+  static NftBatch changes(Map<PortKey, PortChain> before, Map<PortKey, PortChain> after) {
+    var batch = new NftBatch(NftBatch.IP, Ruleset.NAME);
+    for (var chain : before.values()) {
+      if (!after.containsKey(chain.port)) {
+        batch.deleteElement("ports", chain.key()).deleteChain(chain.name());
+      }
+    }
+    for (var chain : after.values()) {
+      var old = before.get(chain.port);
+      if (old == null) {
+        batch
+            .addChain(chain.name())
+            .addGoto("ports", chain.key(), chain.name())
+            .addRule(chain.name(), chain.rule());
+      } else if (!old.equals(chain)) {
+        batch.flushChain(chain.name()).addRule(chain.name(), chain.rule());
+      }
+    }
+    return batch;
+  }
+
+  private NftRule rule() {
+    var rule =
+        NftRule.ANY.protocol(NftRule.number(port.protocol())).markConnection(Ruleset.ENTERED);
+    return sticky ? rule.dnatByClient(targets) : rule.dnatInTurn(targets);
+  }
+
+  /// The same in the words of `nft`, so that a whole table and its ports are one transaction.
+  String script() {
+    var map = new StringJoiner(", ");
+    for (int i = 0; i < targets.size(); i++) {
+      var to = targets.get(i);
+      map.add(
+          (sticky ? "0.0.0." : "")
+              + i
+              + " : "
+              + to.getAddress().getHostAddress()
+              + " . "
+              + to.getPort());
+    }
+    var choice = sticky ? "ip saddr & 0.0.0.255" : "numgen inc mod " + targets.size();
+    return """
+    add chain %1$s %2$s
+    add element %1$s ports { %3$s . %4$s : goto %2$s }
+    add rule %1$s %2$s meta l4proto %3$s ct mark set %5$s dnat to %6$s map { %7$s }
+    """
+        .formatted(
+            Ruleset.TABLE, name(), port.protocolName(), port.port(), Ruleset.ENTERED, choice, map);
+  }
+
+  private byte[] key() {
+    return ByteBuffer.allocate(8)
+        .put((byte) NftRule.number(port.protocol()))
+        .putShort(4, (short) port.port())
+        .array();
+  }
+
+  private String name() {
+    return "port_" + port.protocolName() + "_" + port.port();
+  }
+}

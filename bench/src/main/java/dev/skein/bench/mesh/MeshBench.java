@@ -109,6 +109,11 @@ public final class MeshBench {
                 median(rounds, i -> own.get(i).rate() / haproxy.get(i).rate()),
                 median(rounds, i -> own.get(i).p99Micros() - direct.get(i).p99Micros()),
                 median(rounds, i -> own.get(i).cpuMicros())));
+    var bare = samples.getOrDefault(Route.BARE_VXLAN, List.of());
+    var across = samples.getOrDefault(Route.KERNEL_OTHER_NODE, List.of());
+    System.out.printf(
+        "  KERNEL_OTHER_NODE / BARE_VXLAN: %.2f%n",
+        median(rounds, i -> across.get(i).rate() / bare.get(i).rate()));
   }
 
   private static double median(int rounds, IntFunction<Double> ofRound) {

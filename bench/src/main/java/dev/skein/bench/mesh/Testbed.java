@@ -24,15 +24,17 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// A client and three hosts on one switch, each a network namespace. Behind 1 and 2 is a task
+/// A client and five hosts on one switch, each a network namespace. Behind 1, 2 and 4 is a task
 /// that serves HTTP and, on the next port, bulk. Host 1 has no packet filter: it routes and runs
-/// the proxies. Hosts 2 and 3 run the kernel's mesh.
+/// the proxies. Hosts 2 and 3 run the kernel's mesh. Host 5 routes to 4 through a bare VXLAN: on
+/// one machine the second host's work costs the same processors, whatever balances.
 @RealTime
 final class Testbed implements AutoCloseable {
   /// A way from the client to a task.
   enum Route {
     DIRECT("169.254.64.1", 80),
     KERNEL("10.9.0.2", 100),
+    BARE_VXLAN("169.254.64.4", 80),
     KERNEL_OTHER_NODE("10.9.0.3", 100),
     USERLAND("10.9.0.1", 100),
     USERLAND_HTTP("10.9.0.1", 200),
@@ -109,7 +111,10 @@ final class Testbed implements AutoCloseable {
             "link add switch address 02:00:00:00:00:01 up type bridge",
             "address add 10.9.0.100/24 dev switch",
             "route add 169.254.64.1 via 10.9.0.1"));
+    // A real switch filters nothing.
+    client.sysctl("net.bridge.bridge-nf-call-iptables", "0");
     startProxies(host(1));
+    startBareVxlan(host(5), host(4));
     var second = host(2);
     var third = host(3);
     task(second, 2);
@@ -120,6 +125,23 @@ final class Testbed implements AutoCloseable {
     kernel(third, Route.KERNEL_OTHER_NODE);
     await(third, "numgen", "nft", "list ruleset");
     return mesh;
+  }
+
+  private void startBareVxlan(Namespace entry, Namespace behind)
+      throws IOException, InterruptedException {
+    task(behind, 4);
+    client.ip(List.of("route add 169.254.64.4 via 10.9.0.5"));
+    vxlan(entry, 5, 4, "169.254.64.4");
+    vxlan(behind, 4, 5, "10.9.0.100");
+  }
+
+  private static void vxlan(Namespace host, int self, int peer, String destination)
+      throws IOException {
+    host.ip(
+        List.of(
+            "link add vx up mtu 1450 type vxlan id 1 dstport 4789 remote 10.9.0." + peer,
+            "address add 10.9.1.%d/24 dev vx".formatted(self),
+            "route add %s via 10.9.1.%d".formatted(destination, peer)));
   }
 
   private void startProxies(Namespace host) throws IOException, InterruptedException {

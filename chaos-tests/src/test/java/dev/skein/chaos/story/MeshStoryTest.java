@@ -12,9 +12,11 @@ import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -24,13 +26,20 @@ class MeshStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int PORT = 8080;
 
+  /// Like a machine without power, the node sends nothing more, not even a reset.
+  private static final String SILENCE =
+      "table ip dead { chain c { type filter hook postrouting priority 0; oifname != \"skt*\""
+          + " oifname != lo drop; }; }";
+
   @Test
   void tasksSeeTheirClientsThroughUpdatesUntilTheNodeLeaves() throws Exception {
     var swarm =
-        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 10000000000}}").getAsJsonObject();
+        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 60000000000}}").getAsJsonObject();
     try (var lab =
         Lab.create(Launcher.script(), Lab.Plan.of(1, 1).withContainers().withSwarm(swarm))) {
       var cli = new Cli("unix://" + lab.node("m1").socket());
+      cli.ok(words("network rm ingress"));
+      cli.ok(words("network create --ingress --opt com.docker.network.driver.mtu=1400 mesh"));
       cli.ok(
           words(
               "service create --name web --process --network bridge -p 8080:80"
@@ -41,9 +50,12 @@ class MeshStoryTest {
       anUpdateLosesNoRequest(lab, cli);
       anOptionMovesThePortToTheProxyAndKeepsTheTask(lab, cli);
       aContainerOnAnOverlaySeesItsClient(lab, cli);
+      aDeadNodeCostsNoRequestBeforeTheManagersNotice(lab, cli);
 
       var worker = lab.node("w1");
-      assertThat(network(worker)).contains("skein_mesh", "skmesh", "fwmark");
+      assertThat(network(worker))
+          .contains("skein_mesh", "fwmark")
+          .containsPattern("skmesh.* mtu 1350");
       new Cli("unix://" + worker.socket()).ok("swarm", "leave");
       Await.until(
           "the mesh has left the kernel",
@@ -101,6 +113,38 @@ class MeshStoryTest {
             lab.sandbox().orElseThrow().image(),
             server));
     awaitAnswer(lab, "container for CLIENT:");
+  }
+
+  /// With `app=http` the load runs through the death. The other loads begin at that moment: nothing
+  /// saves a plain connection that had reached the node.
+  private static void aDeadNodeCostsNoRequestBeforeTheManagersNotice(Lab lab, Cli cli)
+      throws Exception {
+    cli.ok(words("service rm box"));
+    cli.ok(
+        words(
+            "service create --name all --mode global --process --network back -p 8080:80 -p"
+                + " published=8081,target=80,app=http --update-monitor 1s --stop-grace-period 1s"
+                + " --health-http /health --health-timeout 60s -- skein whoami"));
+    awaitClientSeen(lab);
+    var address = lab.node("m1").address();
+    var outside = new Namespace(lab.network().orElseThrow());
+    var nodeId = cli.ok(words("node inspect --format {{.ID}} m1")).strip();
+    var taskId = cli.ok(words("service ps -q --no-trunc --filter node=m1 all")).strip();
+    var task = new Namespace(Underlay.NODES.resolve(nodeId).resolve(taskId + ".net"));
+    var virtualIp = task.run("dig", "@127.0.0.11", "+short", "+time=20", "all").strip();
+    var worker = lab.node("w1");
+    try (var http = new HttpClients(outside, address, PORT + 1)) {
+      http.awaitAnswers(100);
+      SystemCommand.run(worker.inside("nft", SILENCE));
+      try (var kernel = new HttpClients(outside, address, PORT);
+          var inside = new HttpClients(task, virtualIp, 80)) {
+        for (var load : List.of(http, kernel, inside)) {
+          load.awaitAnswers(40);
+        }
+      }
+    }
+    assertThat(cli.ok(words("node inspect --format {{.Status.State}} w1"))).contains("ready");
+    SystemCommand.run(worker.inside("nft", "delete table ip dead"));
   }
 
   private static void awaitClientSeen(Lab lab) throws Exception {

@@ -11,6 +11,9 @@ import java.util.List;
 /// Lets the traffic of our links pass other programs' forward chains. A packet must pass every
 /// table, so a rule in our own can't overrule Docker's `FORWARD DROP` or firewalld. Our two rules
 /// go to the end of such a chain, where the administrator's rules come first.
+///
+/// Since version 2.2 firewalld lets nobody else write its table. Our links then join its zone
+/// `trusted`, until its next reload.
 public final class Firewall {
 
   private static final String LEGACY = "iptables-legacy";
@@ -25,10 +28,13 @@ public final class Firewall {
   /// nothing where that is so already; call it again to follow a firewall's reload.
   public static void open(Namespace host, String prefix) throws IOException {
     for (var chain : forwardChains(host, true)) {
-      if (handles(host, chain, prefix).isEmpty()) {
-        var rule = (chain.equals(FIREWALLD) ? "insert" : "add") + " rule " + chain;
-        var rest = "\"%s*\" counter accept %s\n".formatted(prefix, comment(prefix));
-        host.nft(rule + " iifname " + rest + rule + " oifname " + rest);
+      if (!handles(host, chain, prefix).isEmpty()) {
+        continue;
+      }
+      if (chain.equals(FIREWALLD)) {
+        openFirewalld(host, prefix);
+      } else {
+        accept(host, "add rule " + chain, prefix);
       }
     }
     var legacy = legacyRules(host);
@@ -40,11 +46,43 @@ public final class Firewall {
     }
   }
 
+  private static void accept(Namespace host, String command, String prefix) throws IOException {
+    var rest = "\"%s*\" counter accept %s\n".formatted(prefix, comment(prefix));
+    host.nft(command + " iifname " + rest + command + " oifname " + rest);
+  }
+
+  private static void openFirewalld(Namespace host, String prefix) throws IOException {
+    // The administrator may have chosen another zone.
+    if (zoneRules(host, prefix).isEmpty()) {
+      try {
+        accept(host, "insert rule " + FIREWALLD, prefix);
+      } catch (IOException e) {
+        if (!String.valueOf(e.getMessage()).contains("not permitted")) {
+          throw e;
+        }
+        host.run("firewall-cmd", "--zone=trusted", "--add-interface=" + prefix + "+");
+      }
+    }
+  }
+
+  /// Reads the rules that bind the links to a zone, because `firewall-cmd` is slow to start.
+  private static List<String> zoneRules(Namespace host, String prefix) throws IOException {
+    return host.run("nft", "list table inet firewalld")
+        .lines()
+        .filter(line -> line.contains("iifname \"" + prefix + "*\""))
+        .toList();
+  }
+
   /// Undoes [#open].
   public static void close(Namespace host, String prefix) throws IOException {
     for (var chain : forwardChains(host, false)) {
       for (var handle : handles(host, chain, prefix)) {
         host.nft("delete rule " + chain + " handle " + handle);
+      }
+      if (chain.equals(FIREWALLD)
+          && zoneRules(host, prefix).stream()
+              .anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
+        host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
       }
     }
     var legacy = legacyRules(host);

@@ -291,6 +291,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
           requireInactive();
           var restored = founder().restore(request, backup);
           activateNew(restored, () -> {});
+          LOG.info("restored the swarm from its backup of entry {}", backup.info().getIndex());
           return restored.record().getNodeId();
         });
   }

@@ -91,6 +91,6 @@ public record Backup(BackupInfo info, ClusterState state) {
   }
 
   private static IOException damaged(IOException cause) {
-    return new IOException("the backup can't be used: " + cause.getMessage(), cause);
+    return new IOException("the backup is unusable, take another: " + cause.getMessage(), cause);
   }
 }

@@ -28,4 +28,5 @@ explanation: |
   loss of all, and only if you keep the file and its passphrase elsewhere. This backup was
   seconds old. A real one lacks every change since its schedule was last due, and no backup of
   the swarm holds the data in volumes. Had workers survived, you would have restored without
-  --drop-nodes: they then rejoin and keep their tasks.
+  --drop-nodes: they then rejoin and keep their tasks. Here customers waited for the restore, so
+  expect few points for availability.

@@ -43,7 +43,9 @@ public final class BackupFile {
     try (FileChannel out = FileChannel.open(temporary, StandardOpenOption.WRITE);
         FileChannel directory = FileChannel.open(directory())) {
       client.download(
-          "/skein/swarm/backup", with(passphrase, new JsonObject()), Channels.newOutputStream(out));
+          "/skein/v1/swarm/backup",
+          with(passphrase, new JsonObject()),
+          Channels.newOutputStream(out));
       out.force(true);
       JsonObject info = new BackupFile(temporary).inspect(client, passphrase);
       Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
@@ -57,7 +59,7 @@ public final class BackupFile {
   /// Verifies the whole file, and returns its description.
   public JsonObject inspect(EngineClient client, byte[] passphrase) throws IOException {
     try {
-      return upload(client, "/skein/swarm/backup/inspect", with(passphrase, new JsonObject()));
+      return upload(client, "/skein/v1/swarm/backup/inspect", with(passphrase, new JsonObject()));
     } catch (UnknownOutcomeException e) {
       throw new UnreachableException(
           "The daemon at " + client.endpoint() + " did not finish verifying the backup.", e);
@@ -69,7 +71,7 @@ public final class BackupFile {
   /// @return as [#inspect], with the new manager's `NodeID`
   public JsonObject restore(EngineClient client, byte[] passphrase, JsonObject options)
       throws IOException {
-    return upload(client, "/skein/swarm/restore", with(passphrase, options));
+    return upload(client, "/skein/v1/swarm/restore", with(passphrase, options));
   }
 
   private JsonObject upload(EngineClient client, String target, JsonObject request)

@@ -203,7 +203,11 @@ public final class EngineClient implements Closeable {
               } catch (IOException e) {
                 // The daemon may have refused after the first bytes; its answer says why.
               }
-              return Json.parse(readText(response));
+              String text = readText(response);
+              if (text.isEmpty()) {
+                throw new IOException("it was closed without an answer");
+              }
+              return Json.parse(text);
             });
     if (!(answer instanceof JsonObject object)) {
       throw unexpected(target);

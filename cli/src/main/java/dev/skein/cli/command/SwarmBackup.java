@@ -182,7 +182,7 @@ final class SwarmBackup {
             (context, arguments, client) -> {
               JsonObject request = new JsonObject();
               request.addProperty("RemoteAddr", arguments.argument(0));
-              client.post("/skein/swarm/rejoin", request);
+              client.post("/skein/v1/swarm/rejoin", request);
               context.println("This node rejoined its swarm.");
               return ExitCode.SUCCESS;
             });

@@ -24,6 +24,8 @@ import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSpec;
+import dev.skein.proto.v1.RejoinRequest;
+import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
@@ -176,6 +178,8 @@ final class AuditEntry {
       case ContainerConfig config -> detail("Image", config.getImage());
       case ContainerConnection connection -> detail("Container", connection.getContainer());
       case InitRequest init when init.getForceNewCluster() -> detail("ForceNewCluster", "true");
+      case RestoreRequest restore when restore.getDropNodes() -> detail("DropNodes", "true");
+      case RejoinRequest rejoin -> target(rejoin.getRemoteAddr());
       case ExecConfig config -> command(config);
       case ExecRun run -> {
         target(run.getTarget());

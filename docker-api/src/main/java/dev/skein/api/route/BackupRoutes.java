@@ -51,10 +51,10 @@ final class BackupRoutes {
 
   List<Route> routes() {
     return List.of(
-        Route.of("POST", "/skein/swarm/backup", this::backup),
-        Route.of("POST", "/skein/swarm/backup/inspect", BackupRoutes::inspect),
-        Route.of("POST", "/skein/swarm/restore", this::restore),
-        Route.of("POST", "/skein/swarm/rejoin", this::rejoin));
+        Route.of("POST", "/skein/v1/swarm/backup", this::backup),
+        Route.of("POST", "/skein/v1/swarm/backup/inspect", BackupRoutes::inspect),
+        Route.of("POST", "/skein/v1/swarm/restore", this::restore),
+        Route.of("POST", "/skein/v1/swarm/rejoin", this::rejoin));
   }
 
   private Response backup(Request request) {

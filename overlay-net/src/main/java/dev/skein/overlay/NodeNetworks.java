@@ -3,6 +3,7 @@ package dev.skein.overlay;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Doctor;
 import dev.skein.overlay.wiring.Fabric;
@@ -186,9 +187,8 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private Attachment build(String id, SandboxRecord before, List<NetworkAttachment> networks)
       throws NetworkRejection {
     try {
-      return attachment(
-          fabric.build(
-              id, before.toBuilder().clearLinks().addAllLinks(links(before, networks)).build()));
+      var wanted = before.toBuilder().clearLinks().addAllLinks(links(before, networks)).build();
+      return attachment(Namespace.together(() -> fabric.build(id, wanted)));
     } catch (NetworkRejection e) {
       throw e;
     } catch (IOException | IllegalArgumentException e) {

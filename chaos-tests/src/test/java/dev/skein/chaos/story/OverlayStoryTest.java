@@ -12,6 +12,7 @@ import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -153,5 +154,35 @@ class OverlayStoryTest {
     var site = new Site(lab, lab.node("w1"), Map.of(), SOON.multipliedBy(3), new Random(1));
     // Its end fails unless packets cross again.
     Catalogue.find("overlay.fdb").orElseThrow().inject(site).end();
+  }
+
+  @Test
+  @Order(5)
+  void theOnlyManagerAnswersItsTasksWhileItIsLockedAndAfterwards() throws Exception {
+    var task =
+        manager.ok(words("service ps -q --no-trunc -f desired-state=running -f node=m1 web"));
+    var inside =
+        new Namespace(namespacesOf("m1").resolve(task.lines().toList().getFirst() + ".net"));
+    var dig = new String[] {"dig", "+short", "+time=1", "+tries=100", "@127.0.0.11", "web"};
+    var address = inside.run(dig).lines().toList().getLast();
+    manager.ok(words("swarm update --autolock=true"));
+    var key = manager.ok(words("swarm unlock-key -q"));
+    Await.until(
+        "m1 is locked after a restart",
+        SOON,
+        () -> {
+          lab.node("m1").kill();
+          lab.node("m1").start();
+          assertThat(manager.ok("info")).contains("Swarm: locked");
+        });
+    assertThat(inside.run(dig)).contains(address);
+    Namespace.HOST.feed(
+        key,
+        Launcher.script().toString(),
+        "-H",
+        "unix://" + lab.node("m1").socket(),
+        "swarm",
+        "unlock");
+    assertThat(inside.run(dig)).contains(address);
   }
 }

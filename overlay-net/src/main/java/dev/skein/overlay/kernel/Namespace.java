@@ -75,6 +75,16 @@ public record Namespace(Path file) {
         });
   }
 
+  /// Runs work that uses [#call] many times. It then changes threads once instead of each time.
+  public static <T> T together(Action<T> work) throws IOException {
+    return Visits.together(work);
+  }
+
+  /// Turns IPv6 off on a link. Otherwise the link greets all its neighbours when it comes up.
+  public void disableIpv6(String link) throws IOException {
+    sysctl("net.ipv6.conf." + link + ".disable_ipv6", "1");
+  }
+
   /// The names of its links.
   public List<String> links() throws IOException {
     return call(

@@ -24,6 +24,9 @@ final class Visits {
           new SynchronousQueue<>(),
           Thread.ofPlatform().name("namespace").daemon().factory());
 
+  /// True on one of these threads between its visits.
+  private static final ScopedValue<Boolean> AT_HOME = ScopedValue.newInstance();
+
   /// An open file of this process's namespace; -1 before the first visit.
   private static int home = -1;
 
@@ -31,19 +34,34 @@ final class Visits {
 
   static <T> T run(Namespace.Action<T> action) throws IOException {
     var back = home();
+    return together(
+        () -> {
+          try (Closeable _ = () -> SystemCalls.enter(back)) {
+            return ScopedValue.where(AT_HOME, false).call(action::run);
+          }
+        });
+  }
+
+  /// Runs work on a thread that makes the work's visits itself.
+  static <T> T together(Namespace.Action<T> work) throws IOException {
+    if (AT_HOME.orElse(false)) {
+      return work.run();
+    }
     try {
-      return CompletableFuture.supplyAsync(() -> visit(action, back), THREADS).join();
+      return CompletableFuture.supplyAsync(() -> fromHome(work), THREADS).join();
     } catch (CompletionException e) {
       if (e.getCause() instanceof IOException failure) {
         throw failure;
       }
-      throw e;
+      throw e.getCause() instanceof RuntimeException failure ? failure : e;
     }
   }
 
-  private static <T> T visit(Namespace.Action<T> action, int back) {
-    try (Closeable _ = () -> SystemCalls.enter(back)) {
-      return action.run();
+  private static <T> T fromHome(Namespace.Action<T> work) {
+    try {
+      // A new thread begins in the namespace of the thread that made it.
+      SystemCalls.enter(home());
+      return ScopedValue.where(AT_HOME, true).call(work::run);
     } catch (IOException e) {
       throw new CompletionException(e);
     }

@@ -116,6 +116,9 @@ final class Segment {
         task.addVeth(inner, Words.mac(link.getAddresses(0)), mtu(), port, namespace);
         links.put(port, DOWN);
       }
+      if (link.getAddressesList().stream().noneMatch(address -> address.contains(":"))) {
+        sandbox.namespace().disableIpv6(inner);
+      }
       task.raise(inner);
       for (var address : link.getAddressesList()) {
         task.address(inner, Words.address(address), Cidr.parse(address).prefixLength());

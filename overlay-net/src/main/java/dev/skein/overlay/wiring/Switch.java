@@ -93,7 +93,7 @@ final class Switch {
     Sandbox.deleteLinks(
         namespace,
         namespace.links().stream()
-            .filter(name -> name.matches("(br|vx|ve|wg)-[\\w.-]+") && !wanted.contains(name))
+            .filter(name -> !wanted.contains(name) && name.matches("(br|vx|ve|wg)-[\\w.-]+"))
             .toList());
     links.keySet().retainAll(wanted);
     if (!wanted.contains(wireGuard.link())) {

@@ -5,7 +5,6 @@ import dev.skein.overlay.kernel.Router;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.util.Collection;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -105,14 +104,12 @@ public final class Uplinks {
         host.addVeth(outer, Words.mac(GATEWAY), mtu, inner, sandbox.namespace());
       }
       task.address(inner, address, 32);
+      sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
       task.route(inner, Words.address("0.0.0.0"), 0, gateway);
       Router.require(node.host());
-      node.host()
-          .sysctl(
-              Map.of(
-                  "net.ipv4.conf." + outer + ".route_localnet", "1",
-                  "net.ipv6.conf." + outer + ".disable_ipv6", "1"));
+      node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");
+      node.host().disableIpv6(outer);
       host.address(outer, gateway, 32);
       host.setGroup(outer, record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL);
       host.raise(outer);

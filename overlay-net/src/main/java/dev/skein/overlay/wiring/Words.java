@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -18,11 +19,13 @@ import java.util.stream.Stream;
 /// invalid text gives an [IllegalArgumentException].
 final class Words {
 
+  private static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
+
   private Words() {}
 
   /// An id that is safe in a command and as a file's name.
   static String name(String id) {
-    if (!id.matches("\\w[\\w.-]{0,63}")) {
+    if (!NAME.matcher(id).matches()) {
       throw new IllegalArgumentException("invalid id \"" + id + "\"");
     }
     return id;

@@ -307,8 +307,8 @@ final class EngineStoryTest {
     var fetch = " timeout 3 wget -qO- http://web/hosts";
     eventually("docker run --rm --network open $IMAGE" + fetch, "localhost");
     assertThat(sh(125, "docker run --rm --network closed $IMAGE true")).contains("attachable");
-    var aliases = "$(seq -f ,alias=%0250g -s '' 15)";
-    var tooMany = "$(seq -f \"--network name=n%g" + aliases + "\" 20)";
+    var aliases = "$(seq -f ,alias=a%060g -s '' 15)";
+    var tooMany = "$(seq -f \"--network name=n%g" + aliases + "\" 70)";
     assertThat(sh(125, "docker run --rm " + tooMany + " $IMAGE true")).contains("64 KiB");
     sh("docker run -d --name door -p 8099:80 $IMAGE httpd -f -h /etc");
     assertThat(sh("docker port door")).isEqualTo("80/tcp -> 0.0.0.0:8099");

@@ -77,8 +77,10 @@ class OverlayStoryTest {
 
   @AfterAll
   static void stop() throws IOException {
-    var own = namespacesOf("m1");
-    lab.close();
+    Path own;
+    try (var _ = lab) {
+      own = namespacesOf("m1");
+    }
     assertThat(own).doesNotExist();
   }
 
@@ -173,7 +175,7 @@ class OverlayStoryTest {
         () -> {
           lab.node("m1").kill();
           lab.node("m1").start();
-          assertThat(manager.ok("info")).contains("Swarm: locked");
+          assertThat(manager.ok("info")).containsPattern("Swarm: +locked");
         });
     assertThat(inside.run(dig)).contains(address);
     Namespace.HOST.feed(

@@ -141,16 +141,7 @@ public final class NftBatch {
   ///
   /// @param key in network byte order; each part of a concatenation is padded to 4 bytes
   public NftBatch addGoto(String map, byte[] key, String chain) {
-    return addElement(map, key, NftExpressions.goTo(chain));
-  }
-
-  /// Adds `key : value` to a named map. Both are like the key of [#addGoto].
-  public NftBatch addElement(String map, byte[] key, byte[] value) {
-    return addElement(map, key, NftExpressions.value(value));
-  }
-
-  private NftBatch addElement(String map, byte[] key, Body data) {
-    var element = element(key).with(NFTA_SET_ELEM_DATA, data);
+    var element = element(key).with(NFTA_SET_ELEM_DATA, NftExpressions.goTo(chain));
     return add(
         NFT_MSG_NEWSETELEM, NLM_F_CREATE, elements(map, new Body().with(NFTA_LIST_ELEM, element)));
   }

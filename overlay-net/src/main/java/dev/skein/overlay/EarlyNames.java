@@ -15,10 +15,10 @@ public final class EarlyNames implements AutoCloseable {
   private @Nullable Fabric left;
   private volatile NetworkTable table = NetworkTable.EMPTY;
 
-  /// Starts to answer, if the node has tasks with namespaces. Call it once.
+  /// Starts to answer, if the node has tasks with namespaces. Does nothing if it answers already.
   public synchronized void serve(String nodeId) throws IOException {
     var node = Underlay.of(nodeId);
-    if (Files.isReadable(node.directory())) {
+    if (left == null && Files.isReadable(node.directory())) {
       var found = new Fabric(node, "", () -> table);
       left = found;
       table = found.recover();
@@ -31,7 +31,6 @@ public final class EarlyNames implements AutoCloseable {
     if (left != null) {
       left.stopServing();
       left = null;
-      table = NetworkTable.EMPTY;
     }
   }
 }

@@ -167,6 +167,7 @@ class OverlayStoryTest {
         new Namespace(namespacesOf("m1").resolve(task.lines().toList().getFirst() + ".net"));
     var dig = new String[] {"dig", "+short", "+time=1", "+tries=100", "@127.0.0.11", "web"};
     var address = inside.run(dig).lines().toList().getLast();
+    assertThat(address).startsWith("10.");
     manager.ok(words("swarm update --autolock=true"));
     var key = manager.ok(words("swarm unlock-key -q"));
     Await.until(

@@ -118,7 +118,8 @@ class TlsTest {
                     each.getAction(),
                     each.getTarget(),
                     each.getReason()))
-        .containsExactly("tls=CN=alice 127.0.0.1 service.remove web not found");
+        .containsExactly(
+            "tls=CN=alice,OU=swarm-worker,O=cluster 127.0.0.1 service.remove web not found");
   }
 
   @Test

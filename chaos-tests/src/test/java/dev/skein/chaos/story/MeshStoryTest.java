@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.Scraped;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.dev.SystemCommand;
@@ -45,8 +46,9 @@ class MeshStoryTest {
               "service create --name web --process --network bridge -p 8080:80"
                   + " --constraint node.role==worker --update-order start-first --update-monitor 1s"
                   + " --health-http /health --health-timeout 60s --health-start-period 2m"
-                  + " --health-start-interval 200ms -- skein whoami"));
+                  + " --health-start-interval 200ms --limit-memory 1g -- skein whoami"));
       awaitClientSeen(lab);
+      theKernelsTrafficIsCounted(lab);
       anUpdateLosesNoRequest(lab, cli);
       anOptionMovesThePortToTheProxyAndKeepsTheTask(lab, cli);
       aContainerOnAnOverlaySeesItsClient(lab, cli);
@@ -62,6 +64,23 @@ class MeshStoryTest {
           SOON,
           () -> assertThat(network(worker)).doesNotContain("skein_mesh", "skmesh", "fwmark"));
     }
+  }
+
+  private static void theKernelsTrafficIsCounted(Lab lab) throws Exception {
+    var entry = lab.node("m1");
+    var connections = Scraped.by(entry.client(60)).sum("skein_mesh_connections_total");
+    for (var i = 0; i < 20; i++) {
+      get(lab, entry);
+    }
+    Await.soon(
+        "the connections are counted",
+        () ->
+            assertThat(Scraped.by(entry.client(60)).sum("skein_mesh_connections_total"))
+                .isGreaterThanOrEqualTo(connections + 20));
+    var worker = Scraped.by(lab.node("w1").client(60));
+    assertThat(worker.sum("skein_task_network_received_bytes_total")).isPositive();
+    assertThat(worker.sum("skein_task_network_sent_bytes_total")).isPositive();
+    assertThat(worker.sum("skein_task_memory_limit_bytes")).isEqualTo(1 << 30);
   }
 
   private static void anUpdateLosesNoRequest(Lab lab, Cli cli) throws Exception {

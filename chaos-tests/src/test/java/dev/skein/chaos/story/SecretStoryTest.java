@@ -189,7 +189,7 @@ final class SecretStoryTest {
 
     assertThat(DataFiles.containing(node.directory(), "shop_key"))
         .as("the search reaches the journal")
-        .isNotEmpty();
+        .anyMatch(file -> file.contains("worker/"));
     for (var text : List.of(MARKER, Base64.getEncoder().encodeToString(MARKER.getBytes(UTF_8)))) {
       assertThat(shown.indexOf(text)).isNegative();
       // State, journal and logs, and containerd's database and layers.

@@ -176,14 +176,17 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
     return Times.compare(record.getTime(), query.getSince()) >= 0
         && (!query.hasUntil() || Times.compare(record.getTime(), query.getUntil()) <= 0)
         && any(query.getNodesList(), record.getNode()::equals)
-        && any(
-            query.getUsersList(), user -> (" " + record.getUser() + " ").contains(" " + user + " "))
+        && any(query.getUsersList(), user -> words(record.getUser()).contains(words(user)))
         && any(
             query.getActionsList(), action -> (record.getAction() + ".").startsWith(action + "."))
         && any(
             query.getTargetsList(),
             target -> target.equals(record.getTarget()) || target.equals(record.getId()))
         && any(query.getOutcomesList(), record.getOutcome()::equals);
+  }
+
+  private static String words(String user) {
+    return " " + user.replace(',', ' ') + " ";
   }
 
   private static <T> boolean any(List<T> wanted, Predicate<T> fits) {

@@ -28,8 +28,7 @@ public final class ApiServer implements AutoCloseable {
   private final Path socket;
   private final HttpServer http;
 
-  /// A server of its own: its clients reach no other route and use up none of the API's
-  // connections.
+  /// Separate, so that its clients reach no other route and take no connection from the API.
   private @Nullable HttpServer monitoring;
 
   private final @Nullable InetSocketAddress tlsAddress;

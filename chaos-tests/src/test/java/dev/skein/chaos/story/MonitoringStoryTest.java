@@ -249,6 +249,7 @@ final class MonitoringStoryTest {
             assertThat(audit(follower, "user=node=" + id, "{{.Target}} {{.Outcome}}"))
                 .contains("skein.v1.Dispatcher/Session refused: denied"));
     worker.cli().ok(words("swarm leave"));
+    assertThat(audit(follower, "action=swarm", "{{.Action}}")).contains("swarm.inspect");
     CLUSTER.joinWith(worker, follower, old).failed();
     assertThat(
             audit(

@@ -3,7 +3,6 @@ package dev.skein.api.route;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Message;
-import dev.skein.api.Monitor;
 import dev.skein.api.http.Client;
 import dev.skein.api.http.Failures;
 import dev.skein.api.http.Request;
@@ -28,12 +27,14 @@ import dev.skein.proto.v1.RejoinRequest;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import io.grpc.Status;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Builds the audit record of one request, on the request's thread. It takes only listed parts of
@@ -99,7 +100,7 @@ final class AuditEntry {
   }
 
   /// Runs the handler, and records the outcome before the client can learn it.
-  Response answer(Route.Handler handler, Monitor monitor) {
+  Response answer(Route.Handler handler, Consumer<AuditRecord.Builder> log) {
     Response response;
     try {
       response = ScopedValue.where(CURRENT, this).call(() -> handler.handle(request));
@@ -112,7 +113,7 @@ final class AuditEntry {
       }
     }
     describeBody();
-    monitor.record(record);
+    log.accept(record);
     return response;
   }
 
@@ -179,6 +180,10 @@ final class AuditEntry {
       case ContainerConnection connection -> detail("Container", connection.getContainer());
       case InitRequest init when init.getForceNewCluster() -> detail("ForceNewCluster", "true");
       case RestoreRequest restore when restore.getDropNodes() -> detail("DropNodes", "true");
+      case UpgradeRequest upgrade -> {
+        target(upgrade.getDigest());
+        changes(UpgradeRequest.getDefaultInstance(), upgrade);
+      }
       case RejoinRequest rejoin -> target(rejoin.getRemoteAddr());
       case ExecConfig config -> command(config);
       case ExecRun run -> {

@@ -10,20 +10,28 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.model.monitor.AuditLog;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditQuery;
+import dev.skein.proto.v1.AuditRecord;
 import dev.skein.state.Kinds;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 
 /// Makes routes write the audit log, and reads it at `/skein/v1/audit`.
 final class AuditRoutes {
   private static final int TAIL_DEFAULT = 100;
 
-  /// Reads that hand out keys.
-  private static final Set<String> PRIVILEGED_READS = Set.of("swarm.inspect", "swarm.unlockkey");
+  /// Reads that hand out keys or the logs of nodes.
+  private static final Set<String> PRIVILEGED_READS =
+      Set.of("swarm.inspect", "swarm.unlockkey", "support-bundle.inspect");
+
+  /// Clients poll these, or send them in many parts.
+  private static final Set<String> REPEATED = Set.of("swarm.inspect", "swarm.upgrade.package");
 
   /// Posts that change nothing.
   private static final Set<String> HARMLESS =
@@ -31,10 +39,13 @@ final class AuditRoutes {
 
   private final LocalNode node;
   private final Monitor monitor;
+  private final InstantSource clock;
+  private final AtomicReference<List<?>> lastRepeated = new AtomicReference<>(List.of());
 
-  AuditRoutes(LocalNode node, Monitor monitor) {
+  AuditRoutes(LocalNode node, Monitor monitor, InstantSource clock) {
     this.node = node;
     this.monitor = monitor;
+    this.clock = clock;
   }
 
   List<Route> routes() {
@@ -64,8 +75,18 @@ final class AuditRoutes {
               }
             }
           }
-          return entry.answer(route.handler(), monitor);
+          return entry.answer(route.handler(), this::record);
         });
+  }
+
+  private void record(AuditRecord.Builder record) {
+    if (REPEATED.contains(record.getAction())) {
+      var seen = List.of(record.build(), TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
+      if (seen.equals(lastRepeated.getAndSet(seen))) {
+        return;
+      }
+    }
+    monitor.record(record);
   }
 
   /// `POST /services/{id}/update` is `service.update`.

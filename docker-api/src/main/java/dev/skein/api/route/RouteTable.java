@@ -30,7 +30,7 @@ public final class RouteTable {
     var host = Host.read();
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
-    var audit = new AuditRoutes(node, monitor);
+    var audit = new AuditRoutes(node, monitor, clock);
     return Stream.of(
             new SystemRoutes(config, client, node, inventory, host, clock).routes(),
             new SwarmRoutes(client, node).routes(),

@@ -27,7 +27,8 @@ record UpgradeRoutes(ControlClient control) {
   }
 
   private Response change(Request request) throws StatusException {
-    var asked = ProtoJson.fromJson(request.json(), UpgradeRequest.getDefaultInstance(), false);
-    return Response.json(ProtoJson.toJson(control.upgrades().change(asked)));
+    var asked = Queries.body(request, UpgradeRequest.getDefaultInstance());
+    var done = control.upgrades().change(asked);
+    return Response.json(ProtoJson.toJson(done.getUpgrade())).at(done.getIndex());
   }
 }

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.Collection;
@@ -44,6 +45,10 @@ public final class ClusterMetrics {
     if (cluster != null && cluster.getSpec().hasBackup()) {
       backup(metrics, cluster.getBackupStatus());
     }
+    metrics.flag(
+        "skein_upgrade_stopped",
+        "Whether the last upgrade stopped before its end.",
+        cluster != null && cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED);
     var view = new ObjectView(state, List.of());
     for (var service : state.services().values()) {
       if (!service.getPendingDelete()) {

@@ -20,6 +20,7 @@ import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeOrder;
 import dev.skein.proto.v1.UpgradeReport;
 import dev.skein.proto.v1.UpgradeRequest;
+import dev.skein.proto.v1.UpgradeResponse;
 import dev.skein.proto.v1.UpgradeStep;
 import dev.skein.proto.v1.UpgradeStepState;
 import dev.skein.proto.v1.UpgradesGrpc;
@@ -121,7 +122,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   }
 
   @Override
-  public void change(UpgradeRequest request, StreamObserver<Upgrade> observer) {
+  public void change(UpgradeRequest request, StreamObserver<UpgradeResponse> observer) {
     Answer.to(
         observer,
         () -> {
@@ -129,13 +130,18 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
             Upgrades.requireIdle(Answer.await(store.read()));
             upload.require(request.getDigest());
           }
+          Mutations.Done done;
           try {
-            mutations.commit(
-                new Mutation.ChangeUpgrade(request, new IdSource(config.random()).next()));
+            done =
+                mutations.commit(
+                    new Mutation.ChangeUpgrade(request, new IdSource(config.random()).next()));
           } finally {
             drive();
           }
-          return Upgrades.of(store.state());
+          return UpgradeResponse.newBuilder()
+              .setUpgrade(Upgrades.of(store.state()))
+              .setIndex(done.index())
+              .build();
         });
   }
 

@@ -56,8 +56,8 @@ discard() { rm -rf package next.deb current current.deb "$home.next"; }
 repack() (
   umask 022
   mkdir -p current/DEBIAN || exit
-  dpkg-query -L skein | while read -r file; do [ -d "$file" ] || [ ! -e "$file" ] || echo "$file"; done |
-    xargs -d '\n' cp -a --parents -t current || exit
+  dpkg-query -L skein | while read -r file; do [ -d "$file" ] || [ ! -e "$file" ] || echo ".$file"; done |
+    tar -cf current/files.tar -C / -T - && tar -xf current/files.tar -C current && rm current/files.tar || exit
   install -Dm644 "$home/daemon.yaml" current/etc/skein/daemon.yaml || exit
   echo /etc/skein/daemon.yaml >current/DEBIAN/conffiles
   dpkg-query -s skein | sed '/^Status:/d; /^Config-Version:/d; /^Conffiles:/d; /^ \/etc\//d' >current/DEBIAN/control

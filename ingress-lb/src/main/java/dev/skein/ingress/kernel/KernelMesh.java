@@ -209,7 +209,7 @@ public final class KernelMesh implements IngressMesh {
       proxy.avoid(Set.of());
       return;
     }
-    probes.send(written, nanoTime.getAsLong());
+    probes.send(written, nanoTime);
     var nodes = probes.collect(nanoTime.getAsLong());
     proxy.avoid(probes.lost());
     if (!nodes.isEmpty()) {

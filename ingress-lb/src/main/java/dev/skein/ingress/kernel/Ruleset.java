@@ -19,7 +19,8 @@ final class Ruleset {
   /// Deletes the table, whether or not it exists.
   static final String DELETE = "add table " + TABLE + "\ndelete table " + TABLE + "\n";
 
-  /// Each line but comments and closing braces makes one object; [#isComplete] counts them.
+  /// Each line but comments and closing braces makes one object; [#isComplete] counts them. Every
+  /// packet passes these rules, so the cheapest test comes first.
   private static final String FRAME =
       """
       table ip skein_mesh {
@@ -46,23 +47,26 @@ final class Ruleset {
           ct mark $PEER_MARKS ct direction reply meta mark set ct mark return
           iifname $LINK ct state new ct mark set ether saddr map { $MARK_BY_MAC }
         }
-        chain entered {
+        chain ending {
           # A replica refused. The client does not hear of it, and the proxy gets its next SYN.
           tcp flags rst ct direction reply ct status dying update @refused { ip daddr . tcp dport } drop
-          tcp flags & (fin | rst) != 0 ct mark set $CLOSING
+          ct mark set $CLOSING
+        }
+        chain entered {
+          tcp flags & (fin | rst) != 0 jump ending
           $COUNTER_RULES
         }
         chain forward { type filter hook forward priority mangle;
-          iifname $LINK ct status & dnat == 0 drop
+          ct status & dnat == 0 iifname $LINK drop
           # Such a packet would leave untranslated, and the client would answer it with a reset.
-          iifname $LINK ct state invalid drop
-          oifname $LINK tcp flags syn tcp option maxseg size set rt mtu
+          ct state invalid iifname $LINK drop
+          tcp flags syn oifname $LINK tcp option maxseg size set rt mtu
           ct mark $ENTERED-$CLOSING goto entered
         }
         chain input { type filter hook input priority mangle;
           udp dport $PORT @th,96,24 $VNI ip saddr != { $MEMBERS } drop
           # A node without these rules answers probes, and clients, past the tunnel.
-          iifname != $LINK iifname != lo tcp sport $PORT tcp flags rst ip saddr { $NODES } drop
+          tcp sport $PORT tcp flags rst iifname != $LINK iifname != lo ip saddr { $NODES } drop
           iifname != $LINK return
           tcp dport $PORT update @node_addresses { ip saddr }
           # Answers probes, and clients of a task that has gone.
@@ -91,8 +95,12 @@ final class Ruleset {
         var name = protocol + "_" + counter;
         sets.append("set %s { type inet_service; size 65536; flags dynamic; }\n".formatted(name));
         rules.append(
-            "meta l4proto %s %s update @%s { ct original proto-dst counter }\n"
-                .formatted(protocol, counter.match, name));
+            "meta l4proto %s %s update @%s { ct original proto-dst counter } %s\n"
+                .formatted(
+                    protocol,
+                    counter.match,
+                    name,
+                    counter == Traffic.Counter.CONNECTIONS ? "" : "accept"));
       }
     }
     return FRAME

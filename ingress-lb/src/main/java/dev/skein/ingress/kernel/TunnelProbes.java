@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,7 +55,8 @@ final class TunnelProbes {
   }
 
   /// Probes every peer that has no probe under way, at most once a period.
-  synchronized void send(Tunnel tunnel, long nowNanos) throws IOException {
+  synchronized void send(Tunnel tunnel, LongSupplier nanoTime) throws IOException {
+    long nowNanos = nanoTime.getAsLong();
     if (Math.abs(nowNanos - sentNanos) < PERIOD.toNanos()) {
       return;
     }
@@ -64,7 +66,8 @@ final class TunnelProbes {
     for (var node : nodes) {
       if (!open.containsKey(node)) {
         var channel = connect(tunnel, tunnel.self().address(), node);
-        open.put(node, new Probe(channel, nowNanos + TIMEOUT.toNanos()));
+        // The clock is read again: on a busy node the time may be over before the probe has left.
+        open.put(node, new Probe(channel, nanoTime.getAsLong() + TIMEOUT.toNanos()));
       }
     }
   }

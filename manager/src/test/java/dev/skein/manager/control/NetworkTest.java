@@ -296,6 +296,12 @@ class NetworkTest {
         .hasMessageContaining("already present");
     remove("ingress");
     assertThatThrownBy(() -> service(published)).hasMessageContaining("needs ingress network");
+    var chosen =
+        spec("mesh", "10.1.0.0/24").setIngress(true).putOptions(Networks.MTU_OPTION, "1400");
+    assertThat(NetworkAdmission.create(world.state(), chosen.build(), "id").warnings())
+        .singleElement()
+        .asString()
+        .contains("only reserved");
     network(spec("mesh").setIngress(true));
     service(published);
     assertThatThrownBy(() -> remove("mesh")).hasMessageContaining("in use by service web");

@@ -128,6 +128,10 @@ class DoctorStoryTest extends LabStory {
     SystemCommand.run(worker.inside("nft", "delete table ip wall"));
     disk.end();
     clock.end();
+
+    var slow = inject("disk.slow", worker, Map.of());
+    awaitFindings("w1", "w1 disk fsync WARNING");
+    slow.end();
   }
 
   private static void managersFailOneByOne() throws Exception {

@@ -10,6 +10,7 @@ import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,6 +42,11 @@ final class ClusterChecks {
           warning(
               "root rotation",
               "it waits for every node. Start or remove the nodes that are down."));
+    }
+    var upgrade = cluster.getUpgrade();
+    if (cluster.hasUpgrade() && upgrade.getState() != UpgradeState.UPGRADE_STATE_COMPLETED) {
+      findings.add(
+          warning("upgrade", "not complete; see \"skein swarm upgrade\": " + upgrade.getMessage()));
     }
     return findings;
   }

@@ -24,6 +24,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +41,10 @@ final class MachineChecks {
   /// A vote waits for an fsync too, and elections time out in less than a second.
   private static final long FSYNC_MILLIS_FAILURE = 500;
 
-  private static final int FSYNCS = 5;
+  private static final int FSYNCS = 9;
+
+  /// Spreads the samples over time, to meet a disk that only stalls now and then.
+  private static final long PAUSE_NANOS = 50_000_000;
   private static final int BLOCK_BYTES = 4096;
 
   private MachineChecks() {}
@@ -69,7 +73,7 @@ final class MachineChecks {
         : ok("image space", seen);
   }
 
-  /// Appends to a file as the Raft log does, and judges the median.
+  /// Appends to a file as the Raft log does, and judges the median and the slowest.
   static Finding fsync(Path root, LongSupplier nanoTime) {
     var nanos = new long[FSYNCS];
     try (var file =
@@ -79,6 +83,7 @@ final class MachineChecks {
             StandardOpenOption.WRITE,
             StandardOpenOption.DELETE_ON_CLOSE)) {
       for (var i = 0; i < FSYNCS; i++) {
+        LockSupport.parkNanos(PAUSE_NANOS);
         var begin = nanoTime.getAsLong();
         file.write(ByteBuffer.allocate(BLOCK_BYTES));
         file.force(false);
@@ -91,12 +96,13 @@ final class MachineChecks {
     }
     Arrays.sort(nanos);
     var millis = nanos[FSYNCS / 2] / 1e6;
-    var seen = String.format(Locale.ROOT, "takes %.1f ms", millis);
+    var slowest = nanos[FSYNCS - 1] / 1e6;
+    var seen = String.format(Locale.ROOT, "takes %.1f ms, at worst %.1f ms", millis, slowest);
     var advice = ". Stop what else loads the disk of " + root + ", or use a faster one.";
     if (millis >= FSYNC_MILLIS_FAILURE) {
       return failure("disk fsync", seen + advice);
     }
-    return millis >= FSYNC_MILLIS_WARNING
+    return millis >= FSYNC_MILLIS_WARNING || slowest >= 2 * FSYNC_MILLIS_WARNING
         ? warning("disk fsync", seen + advice)
         : ok("disk fsync", seen);
   }

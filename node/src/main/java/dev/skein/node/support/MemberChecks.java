@@ -43,11 +43,14 @@ final class MemberChecks {
           LOCAL_NODE_STATE_ERROR,
           UNRECOGNIZED -> {
         if (!info.getError().isEmpty()) {
+          var removed = info.getError().contains("not a member");
           yield failure(
               "swarm",
               info.getError()
-                  + ". If the node was removed, run \"skein swarm leave --force\" on it and join"
-                  + " again.");
+                  + (removed
+                      ? ". If the node was removed, run \"skein swarm leave --force\" on it and"
+                          + " join again."
+                      : ""));
         }
         yield connected
             ? ok("swarm", "has a session with the leader")

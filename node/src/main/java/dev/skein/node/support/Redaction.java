@@ -61,6 +61,9 @@ final class Redaction {
           TaskSpec runtime
           Ulimit name
           Upgrade id digest version
+          UpgradeBaseline task_ids capabilities
+          UpgradeStep node_id version
+          Upgrade id digest version
           UpgradeStep node_id version
           VirtualIp network_id addr
           VolumeClaim service volume
@@ -80,6 +83,7 @@ final class Redaction {
           Rearrangement message
           TaskStatus message err
           UpdateStatus message
+          Upgrade message regression
           Upgrade message regression
           """);
 

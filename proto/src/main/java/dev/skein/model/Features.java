@@ -1,16 +1,17 @@
 package dev.skein.model;
 
+import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import com.google.protobuf.WireFormat;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Options;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps managers of different versions from reading the same log differently. A program's feature
@@ -22,10 +23,6 @@ public final class Features {
   public static final int PROGRAM = Feature.getDescriptor().getValues().getLast().getNumber();
 
   private static final int BASE = Feature.FEATURE_BASE_VALUE;
-
-  /// The fields of each type that are new or can hold something new. Every write is checked, and
-  /// reflection is slow.
-  private static final Map<Descriptor, List<FieldDescriptor>> VERSIONED = new ConcurrentHashMap<>();
 
   private Features() {}
 
@@ -51,32 +48,33 @@ public final class Features {
   ///
   /// @return for example `create.service.spec.schedule` or `field 12 of create.task`
   public static @Nullable String beyond(int level, Message message) {
-    return beyond(level, message, "");
+    try {
+      // Every write is checked. Its bytes hold only the fields that are set, and reflection is
+      // slow.
+      var in = CodedInputStream.newInstance(message.toByteArray());
+      return beyond(level, message.getDescriptorForType(), in, "");
+    } catch (IOException malformed) {
+      throw new UncheckedIOException(malformed);
+    }
   }
 
-  private static @Nullable String beyond(int level, Message message, String path) {
-    var type = message.getDescriptorForType();
-    if (!message.getUnknownFields().isEmpty()) {
-      for (var number : message.getUnknownFields().asMap().keySet()) {
+  private static @Nullable String beyond(
+      int level, Descriptor type, CodedInputStream in, String path) throws IOException {
+    for (var tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      var number = WireFormat.getTagFieldNumber(tag);
+      var field = type.findFieldByNumber(number);
+      if (field == null || WireFormat.getTagWireType(tag) != wireType(field)) {
         // Older programs wrote the fields that are reserved now.
         if (!type.isReservedNumber(number)) {
           return "field %d of %s".formatted(number, path.isEmpty() ? type.getName() : path);
         }
-      }
-    }
-    for (var field : VERSIONED.computeIfAbsent(type, Features::versioned)) {
-      for (var value : values(message, field)) {
-        var name = path.isEmpty() ? field.getName() : path + "." + field.getName();
-        if (level < PROGRAM && needs(field) > level) {
-          return name;
-        }
-        var newer =
-            switch (value) {
-              case Message inner -> beyond(level, inner, name);
-              case EnumValueDescriptor constant when needs(constant) > level ->
-                  "value %d of %s".formatted(constant.getNumber(), name);
-              default -> null;
-            };
+        in.skipField(tag);
+      } else if (level < PROGRAM && needs(field) > level) {
+        return name(path, field);
+      } else if (!canGrow(field)) {
+        in.skipField(tag);
+      } else {
+        var newer = within(level, field, in, name(path, field));
         if (newer != null) {
           return newer;
         }
@@ -85,26 +83,46 @@ public final class Features {
     return null;
   }
 
-  private static List<?> values(Message message, FieldDescriptor field) {
-    if (field.isRepeated()) {
-      return (List<?>) message.getField(field);
+  /// Reads a message, an enum's value or a list of values.
+  private static @Nullable String within(
+      int level, FieldDescriptor field, CodedInputStream in, String name) throws IOException {
+    if (wireType(field) == WireFormat.WIRETYPE_VARINT) {
+      return newerValue(level, field, in.readEnum(), name);
     }
-    return message.hasField(field) ? List.of(message.getField(field)) : List.of();
+    var outer = in.pushLimit(in.readRawVarint32());
+    String newer = null;
+    while (newer == null && !in.isAtEnd()) {
+      newer =
+          field.isPacked()
+              ? newerValue(level, field, in.readEnum(), name)
+              : beyond(level, field.getMessageType(), in, name);
+    }
+    in.popLimit(outer);
+    return newer;
   }
 
-  private static List<FieldDescriptor> versioned(Descriptor type) {
-    return type.getFields().stream()
-        .filter(field -> needs(field) > BASE || canGrow(field))
-        .toList();
+  private static @Nullable String newerValue(
+      int level, FieldDescriptor field, int number, String name) {
+    var value = field.getEnumType().findValueByNumber(number);
+    return value == null || (level < PROGRAM && needs(value) > level)
+        ? "value %d of %s".formatted(number, name)
+        : null;
+  }
+
+  private static int wireType(FieldDescriptor field) {
+    return field.isPacked()
+        ? WireFormat.WIRETYPE_LENGTH_DELIMITED
+        : field.getLiteType().getWireType();
+  }
+
+  private static String name(String path, FieldDescriptor field) {
+    return path.isEmpty() ? field.getName() : path + "." + field.getName();
   }
 
   private static boolean canGrow(FieldDescriptor field) {
     return switch (field.getJavaType()) {
       case ENUM -> true;
-      case MESSAGE ->
-          field.isMapField()
-              ? canGrow(field.getMessageType().findFieldByName("value"))
-              : !field.getMessageType().getFullName().startsWith("google.");
+      case MESSAGE -> !field.getMessageType().getFullName().startsWith("google.");
       default -> false;
     };
   }

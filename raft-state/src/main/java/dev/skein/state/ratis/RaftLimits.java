@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /// The named limits of this package.
 public final class RaftLimits {
-  /// Largest record. Ratis' leader steps down on an entry above its 4 MB append limit.
+  /// Largest record. Ratis' leader steps down on an entry above its 2 MB append limit.
   public static final int RECORD_BYTES_MAX = 1536 * 1024;
 
   /// Most records in one entry.

@@ -106,8 +106,9 @@ final class RatisSettings {
     p.set(RaftServerConfigKeys.Log.CORRUPTION_POLICY_KEY, "EXCEPTION");
     p.set(RaftServerConfigKeys.Log.SEGMENT_SIZE_MAX_KEY, "8MB");
     p.set(RaftServerConfigKeys.Log.PREALLOCATED_SIZE_KEY, "4MB");
-    // At least the append limit and 8 bytes.
-    p.set(RaftServerConfigKeys.Log.WRITE_BUFFER_SIZE_KEY, "5MB");
+    p.set(RaftServerConfigKeys.Log.Appender.BUFFER_BYTE_LIMIT_KEY, "2MB");
+    // Always resident. At least the append limit and 8 bytes.
+    p.set(RaftServerConfigKeys.Log.WRITE_BUFFER_SIZE_KEY, "2049KB");
     p.set(RaftServerConfigKeys.Log.SEGMENT_CACHE_NUM_MAX_KEY, "2");
     p.set(RaftServerConfigKeys.Log.SEGMENT_CACHE_SIZE_MAX_KEY, "32MB");
     p.set(RaftServerConfigKeys.Log.PURGE_GAP_KEY, "1");

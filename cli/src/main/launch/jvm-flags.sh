@@ -1,14 +1,19 @@
 # The JVM's flags for each kind of program: the launcher starts them with these, and the start-up
 # caches are made with these, because a cache serves only the collector and class path of its making.
 server_flags='--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow'
-# The heap may grow to the JVM's own limit, a quarter of the machine's (or the cgroup's) memory; an idle
-# daemon stays near the 24 MB of its start. G1 because a collector that stops a manager for longer than
-# an election timeout takes its leadership. Without relocation a cache is mapped as it is, and its pages
-# are shared.
-daemon_flags="-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPauseMillis=50 -XX:ParallelGCThreads=2 -XX:ConcGCThreads=1
-  -XX:G1PeriodicGCInterval=300000 -XX:+UseCompactObjectHeaders -Xms24m -XX:MinHeapFreeRatio=10
-  -XX:MaxHeapFreeRatio=30 -XX:ReservedCodeCacheSize=64m -XX:TrimNativeHeapInterval=10000
-  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+ExitOnOutOfMemoryError $server_flags"
+# The heap may grow to the JVM's own limit, a quarter of the machine's (or the cgroup's) memory; IdleMemory
+# shrinks it again. G1, because a pause longer than an election timeout costs a manager its leadership.
+heap_flags='-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPauseMillis=50 -XX:ParallelGCThreads=2
+  -XX:ConcGCThreads=1 -XX:G1PeriodicGCInterval=300000 -XX:+ExplicitGCInvokesConcurrent -XX:+UseCompactObjectHeaders
+  -Xms16m -XX:MinHeapFreeRatio=10 -XX:MaxHeapFreeRatio=20 -XX:+ExitOnOutOfMemoryError'
+# Both copies of Netty take buffers in chunks of 512 KB instead of 4 MB.
+native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.allocator.maxOrder=6
+  -Dorg.apache.ratis.thirdparty.io.netty.allocator.maxOrder=6'
+# C1 alone: a daemon works in bursts, which end before C2 has paid for itself. The cache is neither relocated
+# nor linked ahead, so a node writes only to the pages of the classes that it uses.
+code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:-AOTClassLinking
+  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
+daemon_flags="$heap_flags $native_flags $code_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
 # without profiles from the cache, because most commands end before compiling pays.
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable

@@ -19,8 +19,10 @@ import dev.skein.node.DaemonOptions;
 import dev.skein.node.FailFast;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.state.ratis.RatisLogging;
+import dev.skein.state.seal.BoringSsl;
 import dev.skein.worker.GenericResources;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.os.IdleMemory;
 import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -43,7 +45,6 @@ public final class DaemonCommand implements CommandProvider {
   private static final Logger RPC_STREAMS = Logger.getLogger("io.grpc.netty.NettyServerStream");
 
   private static final String LOG_LINE = "%1$tFT%1$tT.%1$tL%1$tz %4$s %5$s%6$s%n";
-  private static final long FOREVER_NANOS = Long.MAX_VALUE;
 
   @Override
   public String name() {
@@ -113,14 +114,16 @@ public final class DaemonCommand implements CommandProvider {
     RatisLogging.quiet();
     RPC_STREAMS.setLevel(Level.SEVERE);
     nameMachine();
+    BoringSsl.install();
     context.interrupts().arm();
     Runnable die = () -> Runtime.getRuntime().halt(ExitCode.FAILURE);
     Thread.setDefaultUncaughtExceptionHandler(
         new FailFast(() -> context.interrupts().await(0), die));
     Priority.raise();
     try (var _ = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
-      while (!context.interrupts().await(FOREVER_NANOS)) {
-        // Wait for the signal to stop.
+      var memory = new IdleMemory();
+      while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {
+        memory.check();
       }
     }
     return ExitCode.SUCCESS;

@@ -25,6 +25,25 @@ public final class BoringSsl {
     return PROVIDER.orElseGet(() -> Security.getProvider(name));
   }
 
+  /// Makes BoringSSL this process's first choice for AES-GCM and SHA-256. Java's TLS then keeps its
+  /// own handshake, but encrypts records natively. Does nothing without a library.
+  public static void install() {
+    PROVIDER.ifPresent(conscrypt -> Security.insertProviderAt(new BulkAlgorithms(conscrypt), 1));
+  }
+
+  /// The algorithms that process large amounts of data.
+  private static final class BulkAlgorithms extends Provider {
+    BulkAlgorithms(Provider conscrypt) {
+      super("BoringSSL", "1", "Conscrypt's AES-GCM and SHA-256");
+      offer(conscrypt.getService("Cipher", "AES/GCM/NoPadding"));
+      offer(conscrypt.getService("MessageDigest", "SHA-256"));
+    }
+
+    private void offer(Service service) {
+      put(service.getType() + "." + service.getAlgorithm(), service.getClassName());
+    }
+  }
+
   private static Optional<Provider> find() {
     try {
       Conscrypt.checkAvailability();

@@ -1,0 +1,106 @@
+package dev.skein.worker.runtime.os;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Shrinks the daemon when a burst of work is over. The JVM by itself keeps the heap that the burst
+/// needed, and every page of its start-up cache that it has read once.
+///
+/// The heap's spare pages become free. The cache's pages only move from the process to the kernel's
+/// inactive file cache, which is the first memory that tasks take. Not thread-safe.
+public final class IdleMemory {
+  /// Time between two calls of [#check].
+  public static final Duration INTERVAL = Duration.ofSeconds(5);
+
+  /// The daemon is idle if it used less processor time than this in an interval.
+  private static final Duration IDLE = INTERVAL.dividedBy(10);
+
+  /// Shrinking costs a garbage collection, so the daemon must have grown by this factor.
+  private static final double GROWTH = 1.1;
+
+  /// A read-only mapping of a file that the JVM never unmaps, in the format of proc_pid_smaps(5).
+  private static final Pattern PROGRAM =
+      Pattern.compile("(\\p{XDigit}+)-(\\p{XDigit}+) r-.p .*(\\.aot|/libjvm\\.so)");
+
+  private static final int MADV_DONTNEED = 4;
+  private static final int MADV_COLD = 20;
+
+  private static final Logger LOG = LoggerFactory.getLogger(IdleMemory.class);
+
+  /// Addresses from `start` up to, but without, `end`.
+  record Range(long start, long end) {}
+
+  private Duration used = Duration.ZERO;
+  private boolean settling;
+  private long settledPages;
+
+  /// Shrinks this process if it is idle and has grown. Does nothing on other systems than Linux.
+  public void check() {
+    try {
+      var pages = Long.parseLong(Files.readString(Path.of("/proc/self/statm")).split(" ", -1)[1]);
+      if (isDue(ProcessHandle.current().info().totalCpuDuration().orElse(used), pages)) {
+        // Concurrent, by the launcher's flags: a long pause would cost a leader its place.
+        System.gc();
+        releaseProgram();
+      }
+    } catch (IOException e) {
+      LOG.debug("the daemon keeps its memory", e);
+    }
+  }
+
+  /// @param processorTime used since the process started
+  /// @param pages resident now
+  boolean isDue(Duration processorTime, long pages) {
+    var idle = processorTime.minus(used).compareTo(IDLE) < 0;
+    used = processorTime;
+    if (settling) {
+      // Measured an interval later, when the daemon has taken back the pages that it needs.
+      settledPages = Math.min(settledPages, pages);
+      settling = false;
+    } else if (idle && pages > settledPages * GROWTH) {
+      settledPages = pages;
+      settling = true;
+    }
+    return settling;
+  }
+
+  private static void releaseProgram() throws IOException {
+    List<Range> ranges;
+    try (var lines = Files.lines(Path.of("/proc/self/smaps"), StandardCharsets.ISO_8859_1)) {
+      ranges = unchanged(lines);
+    }
+    for (var range : ranges) {
+      Libc.call("madvise", range.start, range.end - range.start, MADV_COLD);
+      Libc.call("madvise", range.start, range.end - range.start, MADV_DONTNEED);
+    }
+  }
+
+  /// The program's mappings that equal their files. Releasing others would undo their relocations.
+  static List<Range> unchanged(Stream<String> smaps) {
+    var ranges = new ArrayList<Range>();
+    var header = PROGRAM.matcher("");
+    Range range = null;
+    for (var lines = smaps.iterator(); lines.hasNext(); ) {
+      var line = lines.next();
+      if (header.reset(line).matches()) {
+        range = new Range(Long.parseLong(header.group(1), 16), Long.parseLong(header.group(2), 16));
+      } else if ((line.startsWith("Anonymous:") || line.startsWith("Swap:"))
+          && !line.endsWith(" 0 kB")) {
+        range = null;
+      } else if (range != null && line.startsWith("VmFlags:")) {
+        ranges.add(range);
+        range = null;
+      }
+    }
+    return ranges;
+  }
+}

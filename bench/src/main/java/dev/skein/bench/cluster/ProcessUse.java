@@ -22,11 +22,16 @@ public final class ProcessUse {
 
   /// Resident memory of a running process in bytes.
   public static long residentBytes(long pid) throws IOException {
+    return bytes(pid, "VmRSS");
+  }
+
+  /// A size in the process's `status` file, for example `RssAnon`.
+  public static long bytes(long pid, String field) throws IOException {
     for (var line : Files.readAllLines(Path.of("/proc", Long.toString(pid), "status"))) {
-      if (line.startsWith("VmRSS:")) {
+      if (line.startsWith(field + ":")) {
         return Long.parseLong(line.replaceAll("[^0-9]", "")) * 1024;
       }
     }
-    throw new IOException("process " + pid + " shows no resident memory");
+    throw new IOException("process " + pid + " shows no " + field);
   }
 }

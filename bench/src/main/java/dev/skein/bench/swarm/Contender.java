@@ -88,16 +88,19 @@ final class Contender implements AutoCloseable {
     }
   }
 
-  /// The resident memory of a node's daemon and its containerd, without shims.
-  long residentBytes(DevNode node) throws IOException {
+  /// The memory of a node's daemons, without shims.
+  ///
+  /// @param programs a regular expression for their names
+  /// @param field see [ProcessUse#bytes]
+  long bytes(DevNode node, String programs, String field) throws IOException {
     var launched = node.process().orElseThrow();
     var processes = new ArrayList<>(launched.descendants().toList());
     processes.add(launched);
     sandbox.containerd(node.name()).server().process().ifPresent(processes::add);
     var bytes = 0L;
     for (var process : processes) {
-      if (process.info().command().orElse("").matches(".*/(java|dockerd|containerd)")) {
-        bytes += ProcessUse.residentBytes(process.pid());
+      if (process.info().command().orElse("").matches(".*/(" + programs + ")")) {
+        bytes += ProcessUse.bytes(process.pid(), field);
       }
     }
     return bytes;

@@ -18,8 +18,9 @@ import java.util.concurrent.locks.LockSupport;
 
 /// Measures Skein and then a real Docker Swarm with the same calls, settings and images.
 ///
-/// Arguments: rounds (2), replicas to scale from (10), megabytes of the pulled image (200). For
-/// another row, write a method like [#scale] and call it in [#measure].
+/// Arguments: rounds (2), replicas to scale from (10), megabytes of the pulled image (200), a
+/// package's `skein` (this checkout's). For another row, write a method like [#scale] and call it
+/// in [#measure].
 @RealTime
 public final class SwarmBench {
   private static final Duration DOCKERS_RESTART_DELAY = Duration.ofSeconds(5);
@@ -27,6 +28,10 @@ public final class SwarmBench {
 
   /// Lets a swarm tidy up after one measurement before the next begins.
   private static final Duration REST = Duration.ofMillis(500);
+  /// Lets the daemons give back the memory of a burst.
+  private static final Duration IDLE = Duration.ofSeconds(20);
+
+  private static final String DAEMON = "java|dockerd";
   private static final int LAYERS = 4;
 
   private final String name;
@@ -52,7 +57,7 @@ public final class SwarmBench {
     var dockerd = launcher.resolveSibling("bench/dockerd");
     Figures.machine();
     Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
-    var skein = run(launcher, false, sizes);
+    var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, false, sizes);
     try {
       var docker = run(dockerd, true, sizes);
       Figures.print(
@@ -156,12 +161,19 @@ public final class SwarmBench {
       note("scale %d to %d, ms".formatted(from, 3 * from), service.scale(3 * from));
       rest();
       note("scale %d to %d, ms".formatted(3 * from, 6 * from), service.scale(6 * from));
-      for (var node : swarm.nodes()) {
-        note(
-            "a %s's daemons with %d containers, MB"
-                .formatted(node.isManager() ? "manager" : "worker", 2 * from),
-            swarm.residentBytes(node) / 1e6);
-      }
+      memory("at once", DAEMON, "VmRSS");
+      LockSupport.parkNanos(IDLE.toNanos());
+      memory("idle", DAEMON, "VmRSS");
+      memory("idle, anonymous", DAEMON, "RssAnon");
+      memory("idle, with containerd", DAEMON + "|containerd", "VmRSS");
+    }
+  }
+
+  private void memory(String row, String programs, String field) throws IOException {
+    for (var node : swarm.nodes()) {
+      note(
+          "%s %s, MB".formatted(node.isManager() ? "manager" : "worker", row),
+          swarm.bytes(node, programs, field) / 1e6);
     }
   }
 

@@ -3,6 +3,7 @@ package dev.skein.bench.write;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.ProcessUse;
 import dev.skein.cli.RealTime;
+import dev.skein.state.seal.BoringSsl;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -40,6 +41,8 @@ public final class WriteBench {
     var seconds = args.length > 1 ? Double.parseDouble(args[1]) : 5;
     var which = List.of((args.length > 2 ? args[2] : "store,api,etcd").split(","));
     Figures.machine();
+    // As in a daemon, which is what calls the leader.
+    BoringSsl.install();
     var bench = new WriteBench();
     try {
       bench.open(which);

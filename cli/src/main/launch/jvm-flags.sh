@@ -9,10 +9,9 @@ heap_flags='-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPau
 # Both copies of Netty take buffers in chunks of 512 KB instead of 4 MB.
 native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.allocator.maxOrder=6
   -Dorg.apache.ratis.thirdparty.io.netty.allocator.maxOrder=6'
-# C1 alone: a daemon works in bursts, which end before C2 has paid for itself. The cache is neither relocated
-# nor linked ahead, so a node writes only to the pages of the classes that it uses.
-code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:-AOTClassLinking
-  -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
+# C1 alone: a daemon works in bursts, which end before C2 has paid for itself. Without relocation
+# the cache is mapped as it is, and its pages are shared.
+code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
 daemon_flags="$heap_flags $native_flags $code_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
 # without profiles from the cache, because most commands end before compiling pays.

@@ -42,8 +42,8 @@ client_cache=$target/client-$hash.aot
 keep "$client_cache"
 
 daemon_cache=$target/daemon-$hash.aot
+manager_cache=$target/daemon-$hash-manager.aot
 . "$here/train-daemon.sh"
-keep "$daemon_cache"
 
 {
   echo "client_cache=${client_cache##*/}"

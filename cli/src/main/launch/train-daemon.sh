@@ -1,16 +1,15 @@
-# Trains the daemon's start-up cache with the life of a small cluster: founded, joined by a second manager,
-# given a service, and left. prepare.sh sources this.
+# Makes the daemon's start-up cache in two layers: a worker's classes, and on top those that only a manager uses.
+# A worker then hardly touches the second. Each is trained with the life of a small cluster. prepare.sh sources this.
 work=$(mktemp -d)
-trained=
-second=
+daemons=
 finish() {
-  for pid in $trained $second; do kill -9 "$pid" 2>/dev/null || true; done
+  for pid in $daemons; do kill -9 "$pid" 2>/dev/null || true; done
   rm -rf "$work"
 }
 trap finish EXIT
 network=127.89.$(($$ / 200 % 200))
 
-# daemon NAME [FLAG]: runs a daemon of the training cluster.
+# daemon NAME [FLAG...]: runs a daemon of the training cluster.
 daemon() {
   name=$1
   shift
@@ -38,10 +37,11 @@ until_ok() {
   done
 }
 
+# train ROLE: a founds a swarm, b joins in that role, and both run a service.
 train() {
   until_ok client a info && until_ok client b info || return 1
   client a swarm init --advertise-addr "$network.1" --listen-addr "$network.1" || return 1
-  token=$(client a swarm join-token -q manager) || return 1
+  token=$(client a swarm join-token -q "$1") || return 1
   client b swarm join --token "$token" --advertise-addr "$network.2" --listen-addr "$network.2" "$network.1:2377" || return 1
   client a service create --name train --replicas 2 --publish 8000:80 --detach --process -- sleep 1000
   until_ok running
@@ -68,16 +68,27 @@ demoted() {
   client b node ls 2>&1 | grep -q 'not a swarm manager'
 }
 
-daemon a "-XX:AOTCacheOutput=$daemon_cache.tmp" &
-trained=$!
-daemon b &
-second=$!
-if train >"$work/train.log" 2>&1; then
+# live ROLE: trains the running daemons and ends them, which writes what they have learned.
+live() {
+  train "$1" >"$work/train.log" 2>&1 || cat "$work/train.log" "$work"/?.log >&2
   leave || true
-  # The cache is written at its end.
-  kill "$trained" && wait "$trained" || true
-  trained=
-else
-  leave || true
-  cat "$work/train.log" "$work"/?.log >&2
-fi
+  for pid in $daemons; do kill "$pid" && wait "$pid" || true; done
+  daemons=
+}
+
+daemon a &
+daemons=$!
+daemon b "-XX:DumpLoadedClassList=$work/classes" &
+daemons="$daemons $!"
+live worker
+# shellcheck disable=SC2086
+"$java" -Xshare:dump "-XX:SharedClassListFile=$work/classes" "-XX:SharedArchiveFile=$daemon_cache.tmp" \
+  $daemon_flags -cp "$all_jars" >/dev/null || true
+keep "$daemon_cache"
+
+daemon a "-XX:SharedArchiveFile=$daemon_cache" "-XX:ArchiveClassesAtExit=$manager_cache.tmp" &
+daemons=$!
+daemon b "-XX:SharedArchiveFile=$daemon_cache" &
+daemons="$daemons $!"
+live manager
+keep "$manager_cache"

@@ -80,8 +80,8 @@ public final class SabotageRun {
     try {
       var jar = directory.resolve("agent.jar");
       AgentJar.write(jar);
-      // These daemons live too briefly for the optimizing compiler to pay off.
-      var agent = "-XX:TieredStopAtLevel=1 -javaagent:%s=%s".formatted(jar, defect.label());
+
+      var agent = "-javaagent:%s=%s".formatted(jar, defect.label());
       return new SabotageRun(defect, seed, says, remains)
           .in(launcher, plan(defect).with(JAVA_OPTIONS, agent), true);
     } finally {

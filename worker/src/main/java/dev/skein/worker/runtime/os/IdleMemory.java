@@ -47,14 +47,20 @@ public final class IdleMemory {
   public void check() {
     try {
       var pages = Long.parseLong(Files.readString(Path.of("/proc/self/statm")).split(" ", -1)[1]);
-      if (isDue(ProcessHandle.current().info().totalCpuDuration().orElse(used), pages)) {
+      if (isDue(processorTime(), pages)) {
         // Concurrent, by the launcher's flags: a long pause would cost a leader its place.
         System.gc();
+        // The collection itself must not count as a burst.
+        used = processorTime();
         releaseProgram();
       }
     } catch (IOException e) {
       LOG.debug("the daemon keeps its memory", e);
     }
+  }
+
+  private Duration processorTime() {
+    return ProcessHandle.current().info().totalCpuDuration().orElse(used);
   }
 
   /// @param processorTime used since the process started
@@ -64,11 +70,10 @@ public final class IdleMemory {
     used = processorTime;
     if (settling) {
       // Measured an interval later, when the daemon has taken back the pages that it needs.
-      settledPages = Math.min(settledPages, pages);
+      settledPages = idle ? pages : 0;
       settling = false;
-    } else if (idle && pages > settledPages * GROWTH) {
-      settledPages = pages;
-      settling = true;
+    } else {
+      settling = idle && pages > settledPages * GROWTH;
     }
     return settling;
   }

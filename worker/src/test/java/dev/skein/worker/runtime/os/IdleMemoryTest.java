@@ -32,13 +32,6 @@ class IdleMemoryTest {
   }
 
   @Test
-  void aCollectionThatTakesLongIsNotRepeatedForEver() {
-    assertThat(shrinksAfter(20, 900)).isTrue();
-    assertThat(shrinksAfter(3000, 800)).isFalse();
-    assertThat(shrinksAfter(20, 800)).isFalse();
-  }
-
-  @Test
   void onlyPagesThatEqualTheProgramsFilesAreReleased() {
     var smaps =
         mapping("1000-2000 rw-p", "/opt/daemon-1.aot", 0, 0)

@@ -25,6 +25,8 @@ final class AuditCommand {
     "Time", "Node", "User", "From", "Action", "Target", "ID", "Outcome", "Index", "Details"
   };
 
+  private static final int TAIL_DEFAULT = 100;
+
   private AuditCommand() {}
 
   static Leaf leaf() {
@@ -38,7 +40,7 @@ final class AuditCommand {
             Flag.string("since", "string", "Show only records since this time"),
             Flag.string("until", "string", "Show only records until this time"),
             Flag.string("tail", 'n', "number", "Show this many of the latest records")
-                .byDefault("100"))
+                .byDefault(Integer.toString(TAIL_DEFAULT)))
         .examples(
             "skein audit",
             "skein audit --filter target=web --since 24h",
@@ -64,6 +66,9 @@ final class AuditCommand {
     }
     context.out().print(listing.render(format, false));
     context.out().flush();
+    if (tail == null && Json.array(answer, "Records").size() == TAIL_DEFAULT) {
+      context.err().println("Only the latest records are shown: use --tail or --until for others.");
+    }
     JsonArray warnings = Json.array(answer, "Warnings");
     for (JsonElement warning : warnings) {
       context.err().println("Incomplete: " + warning.getAsString());

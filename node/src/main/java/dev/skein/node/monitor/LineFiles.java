@@ -26,6 +26,7 @@ final class LineFiles implements AutoCloseable {
 
   // A stream, because an interrupted thread would close a channel. Guarded by this.
   private @Nullable OutputStream out;
+  private @Nullable Path current;
   private long size;
 
   /// Touches no file before the first line.
@@ -39,7 +40,7 @@ final class LineFiles implements AutoCloseable {
   /// Hands a line with its newline to the kernel. After a failure the next line tries again.
   synchronized void append(byte[] line) throws IOException {
     try {
-      if (out == null || size + line.length > fileBytesMax) {
+      if (out == null || size + line.length > fileBytesMax || isGone()) {
         close();
         out = open(line.length);
       }
@@ -49,6 +50,11 @@ final class LineFiles implements AutoCloseable {
       close();
       throw e;
     }
+  }
+
+  /// Writes to a file that somebody has deleted would succeed, and be lost.
+  private boolean isGone() {
+    return current == null || !Files.exists(current);
   }
 
   /// Continues the last file if it has room and ends with a whole line, else begins the next.
@@ -65,8 +71,9 @@ final class LineFiles implements AutoCloseable {
     while (files.size() > filesMax) {
       Files.deleteIfExists(files.removeFirst());
     }
-    size = Files.size(files.getLast());
-    return new FileOutputStream(files.getLast().toFile(), true);
+    current = files.getLast();
+    size = Files.size(current);
+    return new FileOutputStream(current.toFile(), true);
   }
 
   private boolean continues(Path file, int needed) throws IOException {

@@ -115,6 +115,17 @@ final class FileAuditLogTest {
   }
 
   @Test
+  void aDeletedLogCostsNoLaterRecord() throws IOException {
+    try (var log = open()) {
+      log.record(change("before"));
+      Files.delete(directory.resolve("audit/changes-0000000001.log"));
+      Files.delete(directory.resolve("audit"));
+      log.record(change("after"));
+      assertThat(targets(log, all())).containsExactly("after");
+    }
+  }
+
+  @Test
   void theOldestFilesGoAndARestartWastesNone() throws IOException {
     for (var i = 0; i < 9; i++) {
       try (var files = new LineFiles(directory, "x", 4, 2)) {

@@ -63,8 +63,6 @@ final class Redaction {
           Upgrade id digest version
           UpgradeBaseline task_ids capabilities
           UpgradeStep node_id version
-          Upgrade id digest version
-          UpgradeStep node_id version
           VirtualIp network_id addr
           VolumeClaim service volume
           """);
@@ -83,7 +81,6 @@ final class Redaction {
           Rearrangement message
           TaskStatus message err
           UpdateStatus message
-          Upgrade message regression
           Upgrade message regression
           """);
 

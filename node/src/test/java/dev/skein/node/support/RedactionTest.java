@@ -74,6 +74,15 @@ class RedactionTest {
   }
 
   @Test
+  void quotesAndAtSignsHideNoPassword() {
+    var redaction = new Redaction(List.of());
+    assertThat(redaction.scrub("password=\"a \\\"b\" key='a b' {\"token\": \"a\"} x://me:p@w@host"))
+        .isEqualTo("[redacted] [redacted] {\"[redacted]} x://[redacted]@host");
+    assertThat(redaction.scrub("token=\"" + "a\\b".repeat(100_000) + "\nnext"))
+        .isEqualTo("[redacted]\nnext");
+  }
+
+  @Test
   void freeTextLosesWhatLooksLikeASecret() {
     assertThat(
             new Redaction(List.of())

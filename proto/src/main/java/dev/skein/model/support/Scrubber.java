@@ -21,8 +21,10 @@ public final class Scrubber {
   private static final Pattern SUSPECT =
       Pattern.compile(
           "SWM(?:TKN|KEY)-[\\w+/=-]+|-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----[^-]*"
-              + "|(?<=://)[^\\s/@]+(?=@)|(?i:(?:pass|passwd|password|secret|token|key|credential|signature)=|bearer"
-              + " )[^\\s,&\"]+");
+              + "|(?<=://)[^\\s/]+(?=@)"
+              + "|(?i:(?:pass|passwd|password|passphrase|secret|token|key|credential|signature)"
+              + "(?:=|\": ?)|bearer |authorization: basic )"
+              + "(?:\"(?:[^\"\\\\\\n]|\\\\.)*+\"?|'[^'\\n]*'?|[^\\s,&\"]+)");
 
   private final Set<String> pieces = new HashSet<>();
   private final Set<String> beginnings = new HashSet<>();

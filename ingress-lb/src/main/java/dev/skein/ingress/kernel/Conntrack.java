@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// The connections that entered the mesh on this node, as the kernel tracks them.
 record Conntrack(Namespace host) {
@@ -25,6 +26,8 @@ record Conntrack(Namespace host) {
   private static final String NOT_CLOSING = "--mark=" + Ruleset.ENTERED;
   private static final String MARK =
       NOT_CLOSING + "/0x" + Integer.toHexString(~(Ruleset.ENTERED ^ Ruleset.CLOSING));
+
+  private static final int DELETE_ATTEMPTS_MAX = 10;
 
   /// From a published port to one replica.
   record Route(PortKey port, InetSocketAddress target) {}
@@ -72,11 +75,7 @@ record Conntrack(Namespace host) {
   /// Forgets a route's connections. The next datagram or SYN chooses another replica; any other TCP
   /// segment gets a reset.
   void delete(Route route) throws IOException {
-    run(
-        _ -> {},
-        "conntrack",
-        "--delete",
-        MARK,
+    deleteMatching(
         "-p",
         route.port().protocolName(),
         "--orig-port-dst=" + route.port().port(),
@@ -87,13 +86,35 @@ record Conntrack(Namespace host) {
   /// Forgets a node's UDP flows and unanswered SYNs and INITs, so that the next finds another way.
   void deleteUnanswered(InetAddress node) throws IOException {
     var source = "--reply-src=" + node.getHostAddress();
-    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "tcp", "--state=SYN_SENT");
-    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "udp");
-    run(_ -> {}, "conntrack", "--delete", MARK, source, "-p", "sctp", "--state=CLOSED");
+    deleteMatching(source, "-p", "tcp", "--state=SYN_SENT");
+    deleteMatching(source, "-p", "udp");
+    deleteMatching(source, "-p", "sctp", "--state=CLOSED");
   }
 
   void deleteAll() throws IOException {
-    run(_ -> {}, "conntrack", "--delete", MARK);
+    deleteMatching();
+  }
+
+  private void deleteMatching(String... filter) throws IOException {
+    var command =
+        Stream.concat(Stream.of("conntrack", "--delete", MARK), Stream.of(filter))
+            .toArray(String[]::new);
+    pastEndedFlows(() -> run(_ -> {}, command));
+  }
+
+  /// `conntrack` stops at a flow that ends while it deletes. The next attempt takes the rest.
+  static void pastEndedFlows(Chores.Step deletion) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        deletion.run();
+        return;
+      } catch (IOException e) {
+        if (attempt == DELETE_ATTEMPTS_MAX
+            || !String.valueOf(e.getMessage()).contains("such conntrack doesn't exist")) {
+          throw e;
+        }
+      }
+    }
   }
 
   static PortKey port(String protocol, String number) {

@@ -157,11 +157,22 @@ public final class NameServer implements AutoCloseable {
     }
   }
 
-  private static Message parse(byte[] bytes) throws IOException {
+  /// Keeps only what a reply needs. Many queries wait at once, and compressed names can make a
+  /// parsed one fifty times as large as its bytes.
+  static Message parse(byte[] bytes) throws IOException {
     try {
       var query = new Message(bytes);
       if (query.getQuestion() == null || query.getHeader().getFlag(Flags.QR)) {
         throw new WireParseException("no query");
+      }
+      var offer = query.getOPT();
+      var question = query.getQuestion();
+      for (var section = Section.QUESTION; section <= Section.ADDITIONAL; section++) {
+        query.removeAllRecords(section);
+      }
+      query.addRecord(question, Section.QUESTION);
+      if (offer != null) {
+        query.addRecord(new OPTRecord(offer.getPayloadSize(), 0, 0), Section.ADDITIONAL);
       }
       return query;
     } catch (RuntimeException e) {

@@ -32,7 +32,6 @@ final class ServiceNetworks {
     checkSctp(spec);
     var count = spec.getTaskTemplate().getNetworksCount();
     if (count == 0) {
-
       return spec;
     }
     if (count > NETWORKS_MAX) {
@@ -49,7 +48,6 @@ final class ServiceNetworks {
       joined.add(network);
       config.setTarget(network.getId()).setEncrypted(Networks.isEncrypted(network.getSpec()));
     }
-
     return resolved.build();
   }
 

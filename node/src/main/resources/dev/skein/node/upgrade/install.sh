@@ -49,7 +49,7 @@ check() {
   done
 }
 
-discard() { rm -rf package next.deb current current.deb "$home.next"; }
+discard() { rm -rf package next.deb current current.deb shelved.deb "$home.next" "$home.shelved"; }
 
 # dpkg keeps no copy of a package, so the way back is made from the installed files. It must hold the original
 # daemon.yaml: dpkg would later take the owner's for unchanged, and replace it.
@@ -135,13 +135,31 @@ dpkg_install() {
 }
 
 installed() { dpkg-query -Wf '${Status} ${Version}' skein; }
-forth_deb() { before=$(installed) && mv current.deb previous.deb && dpkg_install next.deb; }
-back_deb() { { [ "$(installed)" = "$before" ] || dpkg_install previous.deb; } && rm -f previous.deb; }
+move_if_there() { [ ! -e "$1" ] || mv -T "$1" "$2"; }
+
+# The previous version is shelved until the new one is kept, so that a failed rollback can be tried again.
+forth_deb() {
+  before=$(installed) && move_if_there previous.deb shelved.deb && mv current.deb previous.deb && dpkg_install next.deb
+}
+
+back_deb() {
+  [ "$(installed)" = "$before" ] || dpkg_install previous.deb || return
+  rm -f previous.deb && move_if_there shelved.deb previous.deb
+}
 
 forth_tarball() {
-  rm -rf "$home.previous" && stop && mv -T "$home" "$home.previous" && moved=yes && mv -T "$home.next" "$home"
+  move_if_there "$home.previous" "$home.shelved" && stop &&
+    mv -T "$home" "$home.previous" && moved=yes && mv -T "$home.next" "$home"
 } 2>>log
-back_tarball() { stop && { [ -z "$moved" ] || { rm -rf "$home" && mv -T "$home.previous" "$home"; }; }; } 2>>log
+
+back_tarball() {
+  stop || return
+  if [ -n "$moved" ]; then
+    # The only program that is left must stay.
+    ls "$home.previous" >/dev/null && move_if_there "$home" "$home.next" && mv -T "$home.previous" "$home" || return
+  fi
+  move_if_there "$home.shelved" "$home.previous"
+} 2>>log
 
 # Succeeds if the leader accepts the new daemon; otherwise sets `problem`.
 try() {

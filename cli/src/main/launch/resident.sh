@@ -6,7 +6,8 @@ wait_seconds=2
 find_resident() {
   [ -z "$SKEIN_NO_RESIDENT$SKEIN_TASK$JAVA_TOOL_OPTIONS$JDK_JAVA_OPTIONS" ] && [ /proc/self -ef /proc/$$ ] || return
   resident=$XDG_RUNTIME_DIR
-  [ -O "$resident" ] || resident=/run
+  # Root owns /tmp, too, but there others could swap the directory between a check and its use.
+  [ -O "$resident" ] && [ ! -k "$resident" ] || resident=/run
   [ -O "$resident" ] && [ -w "$resident" ] || return
   resident=$resident/skein-${client_cache%.aot}
   [ ! -L "$resident" ] && { [ ! -e "$resident" ] || [ -O "$resident" ]; }
@@ -42,8 +43,9 @@ ask_resident() {
 # Replaces this shell with the resident client, unless there is one already.
 become_resident() {
   umask 077
-  find_resident && mkdir -p "$resident" && find_resident && cd "$resident" && exec 9<. && flock -n 9 &&
-    rm -f ./* && mkfifo calls || exit
+  find_resident && mkdir -p "$resident" && cd -P "$resident" || exit
+  # Checked from within, where no link can lead elsewhere any more.
+  [ -O . ] && [ "${PWD##*/}" = "${resident##*/}" ] && exec 9<. && flock -n 9 && rm -f ./* && mkfifo calls || exit
   set -f
   # shellcheck disable=SC2086 # Flags are words.
   exec env -i LC_ALL=C.UTF-8 "$java" "-XX:AOTCache=$target/$client_cache" $resident_flags -cp "$client_jars" \

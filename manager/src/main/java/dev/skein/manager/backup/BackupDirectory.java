@@ -1,6 +1,7 @@
 package dev.skein.manager.backup;
 
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.state.Backup;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Passphrase;
@@ -18,10 +19,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/// Stores scheduled backups in a directory as `skein-CLUSTER-TIME.backup`. Never touches other
+/// Stores backups in a directory as `skein-CLUSTER-TIME.backup`. Never touches other
 /// files. Blocks on the disk.
-
-final class BackupDirectory {
+public final class BackupDirectory {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final String NAME_END = "[0-9]{8}T[0-9]{6}Z\\.backup";
@@ -29,15 +29,18 @@ final class BackupDirectory {
   private final Path directory;
   private final String prefix;
 
-  BackupDirectory(Path directory, String clusterId) {
+  /// A restored swarm adds the restore's index to `CLUSTER`. So neither a drill nor the restore of
+  /// a wrong file deletes the original's backups.
+  public BackupDirectory(Path directory, Cluster cluster) {
+    var restored = cluster.hasRestoration() ? "r" + cluster.getRestoration().getIndex() + "-" : "";
     this.directory = directory;
-    this.prefix = "skein-" + clusterId + "-";
+    this.prefix = "skein-" + cluster.getId() + "-" + restored;
   }
 
   /// Writes a backup with mode 0600 and reads it back. Only then does the file get its name.
   ///
   /// @throws IOException also if the directory is missing: its disk may not be mounted
-  Path add(Backup backup, Passphrase passphrase, SecureRandom random) throws IOException {
+  public Path add(Backup backup, Passphrase passphrase, SecureRandom random) throws IOException {
     if (!Files.isDirectory(directory)) {
       throw new IOException(directory + " is no directory: create or mount it on every manager");
     }

@@ -85,7 +85,7 @@ record ScheduledBackup(
       if (secret == null) {
         throw new IOException("secret " + config.getSecret() + " not found");
       }
-      var directory = new BackupDirectory(Path.of(config.getDirectory()), cluster.getId());
+      var directory = new BackupDirectory(Path.of(config.getDirectory()), cluster);
       var file =
           directory.add(
               Backup.of(state, now),

@@ -78,6 +78,19 @@ class ScheduledBackupTest {
   }
 
   @Test
+  void aRestoredSwarmKeepsTheBackupsOfTheOriginal(@TempDir Path directory) throws IOException {
+    var original = Files.createFile(directory.resolve("skein-c-20260301T000000Z.backup"));
+    var own = Files.createFile(directory.resolve("skein-c-r9-20260302T000000Z.backup"));
+    var restored = Cluster.newBuilder().setId("c");
+    restored.getRestorationBuilder().setIndex(9);
+
+    new BackupDirectory(directory, restored.build()).prune(directory.resolve("latest"), 1);
+
+    assertThat(original).exists();
+    assertThat(own).doesNotExist();
+  }
+
+  @Test
   void aFailureIsRecordedAndRetriedSoon(@TempDir Path directory) {
     var cluster = backUpTo(directory.resolve("unmounted"));
 

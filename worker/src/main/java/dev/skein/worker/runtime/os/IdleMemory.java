@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.os;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,7 +55,7 @@ public final class IdleMemory {
         used = processorTime();
         releaseProgram();
       }
-    } catch (IOException e) {
+    } catch (IOException | UncheckedIOException e) {
       LOG.debug("the daemon keeps its memory", e);
     }
   }

@@ -4,13 +4,17 @@ import com.google.protobuf.TextFormat;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.seal.DurableFile;
+import dev.skein.state.seal.KeyFile;
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.Optional;
 
 /// A daemon's files, in one directory that only its user can read.
@@ -68,6 +72,12 @@ final class DaemonFiles {
     return root.resolve("audit");
   }
 
+  /// Backups of states that a restore replaced. They stay when the node leaves, as it must leave to
+  /// restore one.
+  Path superseded() {
+    return root.resolve("superseded");
+  }
+
   Path worker() {
     return root.resolve("worker");
   }
@@ -110,6 +120,16 @@ final class DaemonFiles {
   void writeRecord(NodeRecord record) throws IOException {
     var text = TextFormat.printer().printToString(record.toBuilder().setFormat(FORMAT).build());
     DurableFile.write(record(), text.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /// A manager's state on disk, even the entries without a quorum; empty if there is none.
+  ClusterState readState(SecureRandom random) throws IOException {
+    if (!RaftNode.hasState(raft())) {
+      return ClusterState.empty();
+    }
+    var stored = new ClusterMachine();
+    RaftNode.readStored(raft(), stored, KeyFile.load(keys(), identityStore.wrappingKey(), random));
+    return stored.state();
   }
 
   /// Deletes all membership. If interrupted, the next daemon finishes the job.

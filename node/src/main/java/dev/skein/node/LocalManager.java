@@ -246,9 +246,13 @@ final class LocalManager {
     }
   }
 
-  /// Stops the manager and deletes its state: this node becomes a worker.
+  /// Stops the manager and deletes its state: this node becomes a worker. A state from before a
+  /// restore is set aside first.
   void retire() throws IOException {
     stop();
+    if (group.isSuperseded()) {
+      Survivors.setAside(files, random);
+    }
     // Record first: a manager without its state would not start again.
     record.change(changed -> changed.clearRaftId().setRole(NodeRole.NODE_ROLE_WORKER));
     files.forgetRaft();

@@ -7,10 +7,7 @@ import dev.skein.model.Roots;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
-import dev.skein.state.ratis.RaftNode;
-import dev.skein.state.seal.KeyFile;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.InstantSource;
@@ -74,12 +71,6 @@ final class OwnAuthority {
 
   private ClusterState lastKnown() throws IOException {
     var applied = replica.get();
-    if (applied.cluster() != null || !RaftNode.hasState(files.raft())) {
-      return applied;
-    }
-    var wrapping = files.identityStore().wrappingKey();
-    var stored = new ClusterMachine();
-    RaftNode.readStored(files.raft(), stored, KeyFile.load(files.keys(), wrapping, random));
-    return stored.state();
+    return applied.cluster() != null ? applied : files.readState(random);
   }
 }

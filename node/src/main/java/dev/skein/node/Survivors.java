@@ -1,6 +1,7 @@
 package dev.skein.node;
 
 import dev.skein.api.ApiException;
+import dev.skein.manager.backup.BackupDirectory;
 import dev.skein.manager.ca.CertificateAuthorityService;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.Enrolment;
@@ -9,9 +10,16 @@ import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.state.Backup;
+import dev.skein.state.seal.DurableFile;
+import dev.skein.state.seal.Passphrase;
+import dev.skein.state.seal.UnlockKey;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.security.SecureRandom;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
@@ -21,9 +29,7 @@ import javax.net.ssl.SSLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Deals with the nodes that outlived a swarm which is restored from a backup. Calls block, with a
-/// time limit.
-
+/// Deals with the nodes that outlived a swarm which is restored from a backup. Calls block.
 final class Survivors {
   private static final Logger LOG = LoggerFactory.getLogger(Survivors.class);
   private static final int PROBE_SECONDS = 5;
@@ -73,16 +79,21 @@ final class Survivors {
   }
 
   /// `swarm rejoin`: points this node's files at a manager of its swarm. A renewed certificate
-  /// proves that both accept each other. A manager that counts as a worker there loses its state.
+  /// proves that both accept each other. A manager that counts as a worker there sets its state
+  /// aside.
   ///
   /// @param stop stops the running node, but not its tasks; called once the manager has accepted it
   /// @throws ApiException if the manager is unreachable or refuses; nothing is changed then
-  static void rejoin(DaemonFiles files, String remote, Runnable stop) throws IOException {
+  static void rejoin(DaemonFiles files, String remote, Runnable stop, SecureRandom random)
+      throws IOException {
     var address = NodeAddresses.withPort(remote);
     var identity = renew(files.identityStore().load().orElseThrow(), address);
     stop.run();
     var record = files.readRecord().orElseThrow().toBuilder().clearManagers().addManagers(address);
     if (identity.subject().role() == NodeRole.NODE_ROLE_WORKER) {
+      if (!record.getRaftId().isEmpty()) {
+        setAside(files, random);
+      }
       files.writeRecord(record.clearRaftId().setRole(NodeRole.NODE_ROLE_WORKER).build());
       files.forgetRaft();
     } else {
@@ -90,6 +101,40 @@ final class Survivors {
     }
     files.identityStore().save(identity);
     LOG.info("this node rejoins its swarm at {}", address);
+  }
+
+  /// Saves a stopped manager's state as a backup: it may be newer than the one that was restored.
+  ///
+  /// @throws IOException if that fails; the state must not be deleted then
+  static void setAside(DaemonFiles files, SecureRandom random) throws IOException {
+    var state = files.readState(random);
+    var cluster = state.cluster();
+    if (cluster == null) {
+      return;
+    }
+    DurableFile.createDirectories(files.superseded());
+    var file =
+        new BackupDirectory(files.superseded(), cluster)
+            .add(Backup.of(state, SystemClock.WALL.instant()), passphrase(files, random), random);
+    LOG.warn(
+        "this manager's former state, up to entry {}, is now the backup {}. It holds the swarm's"
+            + " secrets: delete it unless you need it",
+        state.index(),
+        file);
+  }
+
+  /// Protects the backup like the state: by the unlock key, or else by a file beside it.
+  private static Passphrase passphrase(DaemonFiles files, SecureRandom random) throws IOException {
+    var key = files.identityStore().unlockKey();
+    if (key != null) {
+      return new Passphrase(key.text().getBytes(StandardCharsets.US_ASCII));
+    }
+    var file = files.superseded().resolve("passphrase");
+    if (!Files.exists(file)) {
+      DurableFile.write(
+          file, UnlockKey.generate(random).text().getBytes(StandardCharsets.US_ASCII));
+    }
+    return new Passphrase(Files.readAllBytes(file));
   }
 
   private static Identity renew(Identity present, String address) {

@@ -84,6 +84,7 @@ final class BackupStoryTest {
 
     Await.soon(
         "m2 has no state", () -> assertThat(second.data().resolve("data-keys")).doesNotExist());
+    assertThat(second.data().resolve("superseded").toFile().list()).hasSize(1);
     requireRestored();
     assertThat(first.cli().ok(words("node inspect -f {{.Spec.Labels.zone}} m1"))).isEqualTo("a");
     first.cli().ok("node", "promote", "m2");
@@ -105,6 +106,7 @@ final class BackupStoryTest {
     }
 
     assertThat(second.data().resolve("raft")).doesNotExist();
+    assertThat(second.data().resolve("superseded").toFile().list()).hasSize(2);
     requireRestored();
   }
 

@@ -174,8 +174,8 @@ final class SwarmBackup {
     return Leaf.of(
             "HOST:PORT",
             "Connect this node to its swarm's manager at a new address, after a restore. It keeps"
-                + " its id and its tasks. A former manager becomes a worker and deletes its copy of"
-                + " the state.")
+                + " its id and its tasks. A former manager becomes a worker and saves its state as"
+                + " a backup in the data directory, below 'superseded'.")
         .arguments(1, 1)
         .examples("skein swarm rejoin 192.168.99.100:2377")
         .calls(

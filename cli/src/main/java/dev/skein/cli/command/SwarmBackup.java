@@ -210,6 +210,12 @@ final class SwarmBackup {
     }
     Console console = System.console();
     if (console == null) {
+      try (Terminal terminal = Terminal.withoutEcho()) {
+        if (terminal != null) {
+          throw new FailureException(
+              "the output is redirected, so there is nowhere to ask: use --passphrase-file");
+        }
+      }
       return System.in.readNBytes(PASSPHRASE_BYTES_MAX);
     }
     char[] typed = console.readPassword("Enter passphrase: ");

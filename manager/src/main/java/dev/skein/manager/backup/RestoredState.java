@@ -54,8 +54,8 @@ public final class RestoredState {
       cluster.setUnlockKey(UnlockKey.generate(random).text());
     }
     // Nobody knows how far the lost log went, or that of an earlier restore. The time in
-    // milliseconds is beyond both,
-    // unless that log grew by more than 1000 entries a second on average.
+    // milliseconds is beyond both, unless that log grew by more than 1000 entries a second on
+    // average.
     var index = Math.max(backup.state().index() + 1, now.toEpochMilli());
     return cluster
         .setRestoration(

@@ -64,18 +64,17 @@ record ObjectTable<M extends Message>(
       var before = change.before();
       var after = change.after();
       var oldName = before == null ? null : kind.name(before);
-      if (oldName != null) {
-        ids.remove(key(oldName));
-      }
+      var name = after == null ? null : kind.name(after);
       if (after == null) {
         objects.remove(change.id());
-        return;
+      } else {
+        objects.put(change.id(), after);
       }
-      var id = kind.id(after);
-      objects.put(id, after);
-      var name = kind.name(after);
-      if (name != null) {
-        ids.put(key(name), id);
+      if (oldName != null && !oldName.equals(name)) {
+        ids.remove(key(oldName));
+      }
+      if (name != null && !name.equals(oldName)) {
+        ids.put(key(name), change.id());
       }
     }
 

@@ -6,7 +6,7 @@ import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
-import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.worker.disk.FileTree;
@@ -88,7 +88,7 @@ final class DaemonFiles {
   ///     state
   Optional<NodeRecord> readRecord() throws IOException {
     if (!Files.exists(record())) {
-      if (RaftNode.hasState(raft()) || Files.exists(worker())) {
+      if (StoredState.hasState(raft()) || Files.exists(worker())) {
         throw new IOException(record() + " is missing, although a node's state is beside it");
       }
       return Optional.empty();
@@ -124,11 +124,12 @@ final class DaemonFiles {
 
   /// A manager's state on disk, even the entries without a quorum; empty if there is none.
   ClusterState readState(SecureRandom random) throws IOException {
-    if (!RaftNode.hasState(raft())) {
+    if (!StoredState.hasState(raft())) {
       return ClusterState.empty();
     }
     var stored = new ClusterMachine();
-    RaftNode.readStored(raft(), stored, KeyFile.load(keys(), identityStore.wrappingKey(), random));
+    StoredState.readStored(
+        raft(), stored, KeyFile.load(keys(), identityStore.wrappingKey(), random));
     return stored.state();
   }
 
@@ -146,7 +147,7 @@ final class DaemonFiles {
 
   /// Deletes the replicated state of a node that is not a manager.
   void forgetRaft() throws IOException {
-    RaftNode.forget(raft());
+    StoredState.forget(raft());
     Files.deleteIfExists(keys());
     DurableFile.syncDirectory(root);
   }

@@ -13,10 +13,10 @@ import dev.skein.state.IdSource;
 import dev.skein.state.SnapshotCodec;
 import dev.skein.state.ratis.RaftConfig;
 import dev.skein.state.ratis.RaftMember;
-import dev.skein.state.ratis.RaftNode;
 import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RaftTls;
 import dev.skein.state.ratis.SeededGroup;
+import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
@@ -131,7 +131,7 @@ final class LocalManager {
   /// @throws IOException if its state is damaged or incomplete, or a port is taken
   void startAgain() throws IOException {
     if (record.get().getRole() == NodeRole.NODE_ROLE_MANAGER) {
-      RaftNode.requireState(files.raft());
+      StoredState.requireState(files.raft());
       if (tls.identity().subject().role() != NodeRole.NODE_ROLE_MANAGER) {
         // The certificate is an old copy, or a demotion was interrupted: the leader knows.
         renewer.renewNow();

@@ -28,7 +28,7 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.state.Backup;
 import dev.skein.state.IdSource;
 import dev.skein.state.StoreException;
-import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -311,7 +311,7 @@ final class SwarmFounder {
             .build();
     var alone = members.apply(changed, identity);
     try {
-      RaftNode.forceNewCluster(files.raft(), alone.manager().raftMember());
+      StoredState.forceNewCluster(files.raft(), alone.manager().raftMember());
       alone.manager().startAgain();
       var manager = awaitLeader(alone);
       var state = manager.store().state();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.LocalNodeState;
-import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.ratis.StoredState;
 import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.DockerSocket;
 import java.io.IOException;
@@ -81,7 +81,7 @@ final class DamagedNodeTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining("raft_id is missing");
 
-    assertThat(RaftNode.hasState(files.raft())).isTrue();
+    assertThat(StoredState.hasState(files.raft())).isTrue();
   }
 
   @Test

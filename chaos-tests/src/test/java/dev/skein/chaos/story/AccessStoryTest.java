@@ -14,7 +14,7 @@ import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterMachine;
-import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.WrappingKey;
 import io.grpc.CallOptions;
@@ -226,7 +226,7 @@ final class AccessStoryTest {
     var random = new SecureRandom();
     var wrapping = WrappingKey.localFile(disk.resolve("wrapping.key"), random);
     var state = new ClusterMachine();
-    RaftNode.readStored(
+    StoredState.readStored(
         disk.resolve("raft"), state, KeyFile.load(disk.resolve("data-keys"), wrapping, random));
     var cluster = requireNonNull(state.state().cluster());
     var keys = CertificateRequest.newKeyPair();

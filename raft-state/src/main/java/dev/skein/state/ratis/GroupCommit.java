@@ -16,10 +16,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Combines proposals into log entries.
 ///
-/// While fewer than [RaftLimits#ENTRIES_IN_FLIGHT_MAX] entries are in flight a proposal goes out at
-/// once, on its caller's thread; otherwise it waits and shares an entry with the others that wait.
-/// So batches grow with the load, and a single writer never waits. Entries are handed over in the
-/// order of the proposals. Thread-safe; futures complete on the given executor only.
+/// While fewer than [RaftLimits#ENTRIES_IN_FLIGHT_MAX] entries are in flight, a proposal goes out
+/// at once, on its caller's thread; otherwise it shares an entry with the others that wait. An
+/// entry costs as much as a dozen proposals, however small it is. So if many writers waited for the
+/// last entry, the next one lingers briefly for as many proposals, like Kafka's `linger.ms`.
+///
+/// Entries keep the order of the proposals. Thread-safe; futures complete on the given executor
+/// only.
 final class GroupCommit {
   /// Takes the entries.
   interface Log {
@@ -41,6 +44,7 @@ final class GroupCommit {
   private final Log log;
   private final Supplier<RaftException> notLeader;
   private final Executor completions;
+  private final Executor later;
   private final AtomicInteger drainRequests = new AtomicInteger();
 
   private final Object lock = new Object();
@@ -49,9 +53,15 @@ final class GroupCommit {
   private final Set<Batch> inFlight = new HashSet<>();
   private int proposals;
   private long bytes;
+  // Proposals that the next entry lingers for.
+  private int expected;
+  private boolean lingering;
+  private int lingers;
   private @Nullable RaftException closed;
 
-  GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions) {
+  /// @param later runs a task after [RaftLimits#LINGER]
+  GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions, Executor later) {
+    this.later = later;
     this.log = log;
     this.notLeader = notLeader;
     this.completions = completions;
@@ -99,6 +109,7 @@ final class GroupCommit {
       if (!inFlight.remove(batch)) {
         return;
       }
+      expected = proposals < RaftLimits.LINGER_WRITERS_MIN ? 0 : proposals;
       batch.proposals().forEach(this::release);
     }
     if (failure != null) {
@@ -187,16 +198,43 @@ final class GroupCommit {
         waiting.clear();
         refused.forEach(this::release);
       } else if (readiness == Readiness.SOON
-          || inFlight.size() >= RaftLimits.ENTRIES_IN_FLIGHT_MAX) {
+          || inFlight.size() >= RaftLimits.ENTRIES_IN_FLIGHT_MAX
+          || linger()) {
         return null;
       } else {
         Batch batch = take();
         inFlight.add(batch);
+        lingers = 0;
         return batch;
       }
     }
     fail(refused, notLeader.get());
     return null;
+  }
+
+  /// Whether the next entry waits for more proposals. If so, a timer runs.
+  private boolean linger() {
+    if (waiting.size() >= expected
+        || bytes >= RaftLimits.ENTRIES_IN_FLIGHT_MAX * RaftLimits.ENTRY_BYTES_TARGET) {
+      return false;
+    }
+    if (!lingering) {
+      lingering = true;
+      Proposal latest = waiting.getLast();
+      later.execute(() -> lingered(latest));
+    }
+    return true;
+  }
+
+  private void lingered(Proposal latest) {
+    synchronized (lock) {
+      lingering = false;
+      lingers++;
+      if (latest.equals(waiting.peekLast()) || lingers >= RaftLimits.LINGERS_MAX) {
+        expected = Math.min(expected, waiting.size());
+      }
+    }
+    drain();
   }
 
   private Batch take() {

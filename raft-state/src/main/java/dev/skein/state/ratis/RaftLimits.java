@@ -13,10 +13,17 @@ public final class RaftLimits {
   /// An entry takes no further record once it holds this much.
   static final int ENTRY_BYTES_TARGET = 256 * 1024;
 
-  /// Entries handed to Ratis and not applied yet; the rest wait and are combined. Two keep the disk
-  /// busy while the next batch gathers; an entry's cost is mostly fixed, so with more in flight the
-  /// batches shrink and throughput falls (64 writers: 4 in flight give half the rate of 2).
+  /// Entries handed to Ratis and not applied yet. Two keep the disk and the network busy.
   static final int ENTRIES_IN_FLIGHT_MAX = 2;
+
+  /// Fewer concurrent proposals than this never linger.
+  static final int LINGER_WRITERS_MIN = 8;
+
+  /// An entry stops lingering when no proposal has come for this long.
+  static final Duration LINGER = Duration.ofMillis(4);
+
+  /// An entry lingers at most this many times, however many proposals come.
+  static final int LINGERS_MAX = 4;
 
   /// Proposals waiting or in flight.
   static final int PROPOSALS_MAX = 16_384;

@@ -6,8 +6,6 @@ import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.net.BindException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
@@ -18,6 +16,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -35,10 +34,8 @@ import org.apache.ratis.protocol.exceptions.NotLeaderException;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
-import org.apache.ratis.util.FileUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -96,7 +93,13 @@ public final class RaftNode implements AutoCloseable {
         Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("raft-results-" + id).factory());
     this.leadership = new Leadership(listener, id, this::leads);
-    this.commit = new GroupCommit(new EntryLog(), this::notLeader, this::complete);
+    this.commit =
+        new GroupCommit(
+            new EntryLog(),
+            this::notLeader,
+            this::complete,
+            CompletableFuture.delayedExecutor(
+                RaftLimits.LINGER.toNanos(), TimeUnit.NANOSECONDS, this::complete));
     this.reads = new ReadRounds(this::leading, this::term, this::complete);
     this.machine =
         new SealedStateMachine(
@@ -139,7 +142,8 @@ public final class RaftNode implements AutoCloseable {
               .setParameters(
                   RatisSettings.parameters(
                       config,
-                      new PeerServices(durability, machine, asking, config.tls(), guarding)))
+                      new PeerServices(durability, machine, asking, config.tls(), guarding),
+                      nanoTime))
               .build();
       server = built;
       built.start();
@@ -202,14 +206,6 @@ public final class RaftNode implements AutoCloseable {
 
   private CompletableFuture<Long> commitBarrier(long deadlineNanos) {
     return commit.submit(null, deadlineNanos).thenApply(Applied::index);
-  }
-
-  /// Deletes a stopped member's state, its mark first.
-  ///
-  /// @param directory the member's; need not exist
-  public static void forget(Path directory) throws IOException {
-    Files.deleteIfExists(StateDirectory.markOf(directory));
-    FileUtils.deleteFully(directory);
   }
 
   /// The leader's id, if known.
@@ -303,61 +299,6 @@ public final class RaftNode implements AutoCloseable {
                   }
                 });
     return snapshot;
-  }
-
-  /// Recovers from a lost quorum: makes the stopped member of this directory the only one, with all
-  /// its data. Changes without a quorum become permanent. Of a damaged log, entries before the
-  /// damage are kept. The other members must never come back: wipe them and add them again under
-  /// new ids.
-  ///
-  /// @throws RaftStorageException if the directory is in use or another member's, or has nothing
-  ///     usable left
-  public static void forceNewCluster(Path directory, RaftMember self) throws IOException {
-    ForcedCluster.rewrite(directory, self);
-  }
-
-  /// Whether a stopped member's directory has the files that every started member has. If not, the
-  /// disk was wiped: a member that continued under the same id could vote twice in a term, and
-  /// would count as a copy of entries that it has acknowledged and lost.
-  ///
-  /// @throws RaftStorageException if the directory's identity is damaged
-  public static boolean hasState(Path directory) throws IOException {
-    return StateDirectory.isMade(directory)
-        && Files.exists(StateDirectory.read(directory).metadata());
-  }
-
-  /// Loads a member's stored state into `machine`: its latest snapshot and all later entries, even
-  /// those without a quorum. Changes nothing, and the member may be running. For data needed before
-  /// there is a leader; it must not be served.
-  ///
-  /// @param machine a new one
-  /// @throws IOException if nothing is there, or it cannot be read
-  public static void readStored(Path directory, ReplicatedMachine machine, Keyring keyring)
-      throws IOException {
-    Sealer sealer = new Sealer(keyring, new SecureRandom()); // Seals nothing.
-    StateDirectory stored = StateDirectory.read(directory);
-    TermIndex snapshot = SnapshotFiles.latest(stored.snapshots());
-    if (snapshot.getIndex() >= 0) {
-      String name = SnapshotFiles.getSnapshotFileName(snapshot.getTerm(), snapshot.getIndex());
-      SnapshotFiles.load(stored.snapshots().resolve(name), snapshot.getIndex(), machine, sealer);
-    }
-    LogInspection.read(
-        stored,
-        snapshot.getIndex(),
-        entry -> {
-          if (entry.hasStateMachineLogEntry()) {
-            byte[] sealed = entry.getStateMachineLogEntry().getLogData().toByteArray();
-            machine.apply(
-                entry.getIndex(), Batch.decode(sealer.open(Sealer.Kind.LOG_ENTRY, sealed)));
-          }
-        });
-  }
-
-  /// Refuses a stopped member's directory without the files that [#hasState] looks for.
-  ///
-  /// @throws RaftStorageException naming the missing or damaged file
-  public static void requireState(Path directory) throws IOException {
-    StateDirectory.requireState(directory);
   }
 
   /// Number of reconnections to all other members for lack of a leader.

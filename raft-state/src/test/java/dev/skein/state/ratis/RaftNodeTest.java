@@ -80,6 +80,23 @@ final class RaftNodeTest {
   }
 
   @Test
+  void underLoadEitherFollowerMayStop() throws Exception {
+    try (TestCluster cluster = TestCluster.of(3, root)) {
+      int writes = 0;
+      for (Member follower : cluster.followers()) {
+        for (int i = 0; i < 8 * Throttle.BURST; i++) {
+          if (i == 6 * Throttle.BURST) {
+            cluster.stop(follower);
+          }
+          cluster.put("count", Integer.toString(++writes));
+        }
+        cluster.restart(follower.id.id());
+        cluster.awaitEverywhere("count", Integer.toString(writes));
+      }
+    }
+  }
+
+  @Test
   void whenTheLeaderDiesAnotherAcknowledgesAndNothingIsLost() throws Exception {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       for (int i = 0; i < 20; i++) {
@@ -382,7 +399,7 @@ final class RaftNodeTest {
       cluster.stopAll();
       Member survivor = cluster.members.values().iterator().next();
       cluster.members.clear();
-      RaftNode.forceNewCluster(cluster.directory(survivor.id.id()), survivor.id);
+      StoredState.forceNewCluster(cluster.directory(survivor.id.id()), survivor.id);
       Member alone = cluster.start(survivor.id, List.of());
       cluster.put("after", "1");
       assertThat(alone.machine.values()).hasSize(31);
@@ -399,7 +416,8 @@ final class RaftNodeTest {
   void aRunningDirectoryIsNotForced() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
       Member only = cluster.awaitLeader();
-      assertThatThrownBy(() -> RaftNode.forceNewCluster(cluster.directory(only.id.id()), only.id))
+      assertThatThrownBy(
+              () -> StoredState.forceNewCluster(cluster.directory(only.id.id()), only.id))
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining("in use");
     }

@@ -57,12 +57,12 @@ final class StorageTest {
       cluster.put("log", "2");
 
       RegisterMachine running = new RegisterMachine();
-      RaftNode.readStored(cluster.directory(only.id.id()), running, cluster.keyring);
+      StoredState.readStored(cluster.directory(only.id.id()), running, cluster.keyring);
       assertThat(running.values()).isEqualTo(Map.of("snapshot", "1", "log", "2"));
 
       cluster.stopAll();
       RegisterMachine stopped = new RegisterMachine();
-      RaftNode.readStored(cluster.directory(only.id.id()), stopped, cluster.keyring);
+      StoredState.readStored(cluster.directory(only.id.id()), stopped, cluster.keyring);
       assertThat(stopped.values()).isEqualTo(running.values());
     }
   }
@@ -214,15 +214,15 @@ final class StorageTest {
   @Test
   void aWipedDirectoryIsTold() throws Exception {
     Path directory = root.resolve("m1");
-    assertThat(RaftNode.hasState(directory)).isFalse();
+    assertThat(StoredState.hasState(directory)).isFalse();
     RaftMember member = writeAndStop(1);
-    assertThat(RaftNode.hasState(directory)).isTrue();
+    assertThat(StoredState.hasState(directory)).isTrue();
     FileUtils.deleteFully(directory.resolve("raft"));
-    assertThat(RaftNode.hasState(directory)).isFalse();
+    assertThat(StoredState.hasState(directory)).isFalse();
     // A started member that never heard of others has not voted, and may continue.
     try (TestCluster cluster = new TestCluster(root.resolve("joining"), "c1")) {
       cluster.start(member, List.of());
-      assertThat(RaftNode.hasState(cluster.directory("m1"))).isTrue();
+      assertThat(StoredState.hasState(cluster.directory("m1"))).isTrue();
     }
   }
 

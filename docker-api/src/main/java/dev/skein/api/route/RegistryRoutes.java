@@ -34,6 +34,9 @@ final class RegistryRoutes {
 
   /// The login in a request's `X-Registry-Auth`; empty without one.
   static RegistryAuth auth(Request request) {
+    if (request.registryAuth().isEmpty()) {
+      return RegistryAuths.NONE;
+    }
     try {
       // Clients use either alphabet.
       var bytes =

@@ -14,23 +14,6 @@ import java.util.Set;
 /// Validates the mounts and settings that only containers have.
 final class ContainerRules {
 
-  private static final Set<String> NOT_FOR_PROCESSES =
-      Set.of(
-          "init",
-          "tty",
-          "open_stdin",
-          "read_only",
-          "mounts",
-          "hosts",
-          "dns_config",
-          "privileges",
-          "sysctls",
-          "capability_add",
-          "capability_drop",
-          "ulimits",
-          "oom_score_adj",
-          "devices");
-
   /// The drivers that keep logs on the node, as Skein does.
   private static final Set<String> LOG_DRIVERS = Set.of("", "json-file", "local");
 
@@ -86,15 +69,31 @@ final class ContainerRules {
   }
 
   private static void checkProcess(TaskSpec task) throws Rejection {
-    for (var field : task.getContainerSpec().getAllFields().keySet()) {
-      if (NOT_FOR_PROCESSES.contains(field.getName())) {
-        throw invalid(
-            "ContainerSpec: only containers have the setting '%s': leave it out, or run an image",
-            field.getName().replace('_', '-'));
-      }
-    }
+    var spec = task.getContainerSpec();
+    refuseForProcess("init", spec.hasInit());
+    refuseForProcess("tty", spec.getTty());
+    refuseForProcess("open-stdin", spec.getOpenStdin());
+    refuseForProcess("read-only", spec.getReadOnly());
+    refuseForProcess("mounts", spec.getMountsCount() > 0);
+    refuseForProcess("hosts", spec.getHostsCount() > 0);
+    refuseForProcess("dns-config", spec.hasDnsConfig());
+    refuseForProcess("privileges", spec.hasPrivileges());
+    refuseForProcess("sysctls", spec.getSysctlsCount() > 0);
+    refuseForProcess("capability-add", spec.getCapabilityAddCount() > 0);
+    refuseForProcess("capability-drop", spec.getCapabilityDropCount() > 0);
+    refuseForProcess("ulimits", spec.getUlimitsCount() > 0);
+    refuseForProcess("oom-score-adj", spec.getOomScoreAdj() != 0);
+    refuseForProcess("devices", spec.getDevicesCount() > 0);
     if (task.hasLogDriver()) {
       throw invalid("TaskSpec: only containers have log options: leave them out, or run an image");
+    }
+  }
+
+  private static void refuseForProcess(String setting, boolean given) throws Rejection {
+    if (given) {
+      throw invalid(
+          "ContainerSpec: only containers have the setting '%s': leave it out, or run an image",
+          setting);
     }
   }
 
@@ -106,6 +105,9 @@ final class ContainerRules {
           "the log driver "
               + driver.getName()
               + " is not available: logs stay on the nodes, for `service logs`");
+    }
+    if (driver.getOptionsCount() == 0) {
+      return List.of();
     }
     var idle =
         driver.getOptionsMap().keySet().stream()

@@ -35,8 +35,8 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Limits;
 import dev.skein.state.Revisions;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 
 /// Validates changes to services. Specs are stored as the user wrote them.
 final class ServiceAdmission {
@@ -153,12 +153,10 @@ final class ServiceAdmission {
 
   private static List<String> warnings(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
-    return Stream.of(
-            PlacementRules.warnings(task.getPlacement()),
-            ContainerRules.warnings(task),
-            LikelyMistakes.in(spec))
-        .flatMap(List::stream)
-        .toList();
+    var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
+    warnings.addAll(ContainerRules.warnings(task));
+    warnings.addAll(LikelyMistakes.in(spec));
+    return warnings;
   }
 
   Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {

@@ -65,6 +65,11 @@ public final class TaskTemplates {
   /// @throws TemplateException for the first invalid template, or if the texts could become too
   ///     long
   public static void check(ContainerSpec spec, Map<String, String> labels) {
+    var templates = texts(spec);
+    templates.removeIf(text -> !isTemplate(text));
+    if (templates.isEmpty()) {
+      return;
+    }
     var longest =
         context(
             Service.newBuilder().setSpec(ServiceSpec.newBuilder().putAllLabels(labels)).build(),
@@ -72,8 +77,8 @@ public final class TaskTemplates {
             Task.getDefaultInstance());
     lengthen(longest);
     var length = 0L;
-    for (var text : texts(spec)) {
-      length += isTemplate(text) ? expand(text, longest).length() : 0;
+    for (var text : templates) {
+      length += expand(text, longest).length();
       if (length > EXPANDED_MAX) {
         throw new TemplateException(
             "the texts may become longer than %d characters".formatted(EXPANDED_MAX), text, 0);

@@ -58,7 +58,7 @@ class RealControlTest {
     var control =
         new ControlService(
             store,
-            new Mutations(store, admission, InstantSource.system()),
+            new Mutations(store, admission, InstantSource.system(), Runnable::run),
             List::of,
             nodeId -> CompletableFuture.allOf(),
             events,

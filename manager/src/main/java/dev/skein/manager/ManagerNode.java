@@ -22,6 +22,7 @@ import dev.skein.manager.member.ManagerRoster;
 import dev.skein.manager.member.MembershipService;
 import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.member.RoleFollower;
+import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderRoute;
 import dev.skein.manager.rpc.ManagerChannels;
@@ -132,7 +133,10 @@ public final class ManagerNode implements AutoCloseable {
     var stats = new ClusterStats(config.steadyClock());
     var mutations =
         new Mutations(
-            store, new Admission(SpecLimits.DEFAULT, raft::peers, config.random()), config.clock());
+            store,
+            new Admission(SpecLimits.DEFAULT, raft::peers, config.random()),
+            config.clock(),
+            calls);
     callAudit = new CallAudit(config.audit());
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels);
     planning = new LoopMetrics(config.nanoTime());
@@ -210,6 +214,7 @@ public final class ManagerNode implements AutoCloseable {
           acceptor
               .guard(NettyServerBuilder.forAddress(config.listen(), config.server()))
               .maxInboundMessageSize(ManagerChannels.MESSAGE_BYTES_MAX)
+              .flowControlWindow(ManagerChannels.WINDOW_BYTES)
               .maxConcurrentCallsPerConnection(CONNECTION_CALLS_MAX)
               .keepAliveTime(IDLE_PROBE_SECONDS, TimeUnit.SECONDS)
               .permitKeepAliveTime(5, TimeUnit.SECONDS)
@@ -227,7 +232,13 @@ public final class ManagerNode implements AutoCloseable {
 
   private Server serve(ServerBuilder<?> builder, CallerInterceptor callers) throws IOException {
     services.forEach(builder::addService);
-    return builder.executor(calls).intercept(callers).build().start();
+    // Only the leader knows whether a certificate is still a manager's.
+    var threads =
+        new CallThreads(
+            ControlService.NON_BLOCKING,
+            (call, headers) -> raft.isLeader() && callers.isFromManager(call, headers),
+            calls);
+    return builder.directExecutor().callExecutor(threads).intercept(callers).build().start();
   }
 
   private String localName() {
@@ -325,6 +336,7 @@ public final class ManagerNode implements AutoCloseable {
     raft.close();
     acceptor.close();
     channels.close();
+
     calls.shutdownNow();
   }
 

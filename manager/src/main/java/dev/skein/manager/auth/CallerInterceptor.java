@@ -14,6 +14,7 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.time.InstantSource;
 import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /// Identifies the caller by its certificate, refuses calls that its role does not allow, and
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// not valid now only allows renewal.
 public final class CallerInterceptor implements ServerInterceptor {
 
+  private static final String SUBJECT = "skein-subject";
   private static final String RENEWAL =
       CertificateAuthorityGrpc.getIssueCertificateMethod().getFullMethodName();
   private static final Metadata.Key<String> ON_BEHALF_OF =
@@ -140,6 +142,18 @@ public final class CallerInterceptor implements ServerInterceptor {
     return calls.counted(holder, Contexts.interceptCall(context, call, headers, handler));
   }
 
+  /// Whether a manager with a valid certificate makes this call for itself. Doesn't block.
+  public boolean isFromManager(ServerCall<?, ?> call, Metadata headers) {
+    try {
+      var caller = identify(call);
+      return !headers.containsKey(ON_BEHALF_OF)
+          && caller.outOfDate() == null
+          && present(caller).isManager();
+    } catch (IllegalArgumentException unidentified) {
+      return false;
+    }
+  }
+
   private Caller identify(ServerCall<?, ?> call) {
     if (local != null) {
       return local;
@@ -150,13 +164,23 @@ public final class CallerInterceptor implements ServerInterceptor {
     }
     try {
       var certificate = (X509Certificate) session.getPeerCertificates()[0];
-      var subject = NodeSubject.of(certificate);
+      var subject = subject(session, certificate);
       var valid = Validity.objection(certificate, clock.instant()) == null;
       return new Caller(
           subject.nodeId(), subject.role(), valid ? null : certificate.getNotAfter().toInstant());
     } catch (SSLPeerUnverifiedException e) {
       return Caller.ANONYMOUS;
     }
+  }
+
+  /// Parses the name once for each connection.
+  private static NodeSubject subject(SSLSession session, X509Certificate certificate) {
+    if (session.getValue(SUBJECT) instanceof NodeSubject known) {
+      return known;
+    }
+    var subject = NodeSubject.of(certificate);
+    session.putValue(SUBJECT, subject);
+    return subject;
   }
 
   private Caller present(Caller certified) {

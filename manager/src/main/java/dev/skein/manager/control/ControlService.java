@@ -50,6 +50,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import io.grpc.Context;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
@@ -57,6 +58,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -64,8 +66,20 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /// The control API. Only the leader can serve it; on other managers the store's error names the
-/// leader. Each call and each stream blocks its own virtual thread.
+/// leader. Except for [#NON_BLOCKING], each call and each stream blocks its own virtual thread.
 public final class ControlService extends ControlGrpc.ControlImplBase {
+  /// The methods that return at once, and so may run on a network thread.
+  public static final Set<MethodDescriptor<?, ?>> NON_BLOCKING =
+      Set.of(
+          ControlGrpc.getCreateServiceMethod(),
+          ControlGrpc.getUpdateServiceMethod(),
+          ControlGrpc.getRemoveServiceMethod(),
+          ControlGrpc.getUpdateNodeMethod(),
+          ControlGrpc.getRemoveNodeMethod(),
+          ControlGrpc.getCreateObjectMethod(),
+          ControlGrpc.getUpdateObjectMethod(),
+          ControlGrpc.getRemoveObjectMethod());
+
   private static final int EVENTS_PER_BATCH = 256;
 
   // Stands for "never" in time differences.
@@ -415,9 +429,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         });
   }
 
-  /// Commits a mutation, then answers.
+  /// Commits a mutation, then answers. Doesn't block.
   private <T> void change(
       StreamObserver<T> observer, Mutation mutation, Function<Mutations.Done, T> answer) {
-    Answer.to(observer, () -> answer.apply(mutations.commit(mutation)));
+    Answer.when(observer, mutations.submit(mutation).thenApply(answer));
   }
 }

@@ -6,11 +6,16 @@ import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.StoreException;
+import io.grpc.Deadline;
 import io.grpc.StatusException;
 import java.time.InstantSource;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 
 /// Executes mutations on the leader: validates them by [Admission] and proposes their changes.
-/// Blocks the calling thread. Thread-safe.
+/// Thread-safe.
 public final class Mutations {
   /// Maximum attempts when the state changes under a mutation.
   private static final int ATTEMPTS_MAX = 10;
@@ -22,8 +27,12 @@ public final class Mutations {
   private final Admission admission;
   private final InstantSource clock;
 
+  private final Executor threads;
+
   /// @param clock timestamps for changes
-  public Mutations(ClusterStore store, Admission admission, InstantSource clock) {
+  /// @param threads runs the admissions, which may take long in a large cluster
+  public Mutations(ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
+    this.threads = threads;
     this.store = store;
     this.admission = admission;
     this.clock = clock;
@@ -43,30 +52,92 @@ public final class Mutations {
   /// that is proven to be the latest. After a conflict, the mutation is validated again on the
   /// newer state: a request with a version is then refused as out of sequence, others are retried.
   ///
+  /// @return fails with a [Rejection] or a [StoreException]; may complete on the store's thread
+  CompletableFuture<Done> submit(Mutation mutation) {
+    var attempts = new Attempts(mutation);
+    attempts.begin();
+    return attempts.done;
+  }
+
+  /// As [#submit], but waits.
+  ///
   /// @throws StatusException with a message for the user, if the mutation is refused or fails
   public Done commit(Mutation mutation) throws StatusException, InterruptedException {
-    for (var attempt = 1; ; attempt++) {
-      var proven = attempt > 1;
-      var state = proven ? Answer.await(store.read()) : store.state();
-      Admitted admitted;
+    var done = submit(mutation);
+    try {
+      return Answer.await(done);
+    } finally {
+      // An interrupt ends the attempts.
+      done.cancel(false);
+    }
+  }
+
+  /// The attempts of one mutation; each step starts the next.
+  private final class Attempts {
+    private final Mutation mutation;
+    private final Deadline deadline = Answer.deadline();
+    private final CompletableFuture<Done> done = new CompletableFuture<>();
+    private int count;
+
+    Attempts(Mutation mutation) {
+      this.mutation = mutation;
+    }
+
+    void begin() {
       try {
-        admitted = admission.admit(state, mutation);
-      } catch (Rejection rejection) {
-        if (proven) {
-          throw rejection;
-        }
-        continue;
+        threads.execute(this::propose);
+      } catch (RejectedExecutionException closing) {
+        done.completeExceptionally(
+            new StoreException.UnavailableException("this manager is stopping", closing, false));
       }
+    }
+
+    private void propose() {
+      if (done.isCancelled()) {
+        return;
+      }
+      count++;
       try {
-        var index = Answer.await(store.propose(ChangeSets.of(clock.instant(), admitted.changes())));
-        return new Done(index, admitted);
-      } catch (StatusException failure) {
-        if (attempt
-                == (mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX)
-            || !(failure.getStatus().getCause() instanceof StoreException.ConflictException)) {
-          throw failure;
+        if (deadline.isExpired()) {
+          throw new StoreException.UnavailableException(
+              "the leader is too busy: try again", null, false);
         }
+        var admitted = admission.admit(store.state(), mutation);
+        then(
+            store.propose(ChangeSets.of(clock.instant(), admitted.changes())),
+            index -> done.complete(new Done(index, admitted)));
+      } catch (Rejection | RuntimeException | Error failure) {
+        failed(failure);
       }
+    }
+
+    private void failed(Throwable failure) {
+      var attemptsMax =
+          switch (failure) {
+            case Rejection _ -> 2;
+            case StoreException.ConflictException _ ->
+                mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX;
+            default -> 1;
+          };
+      if (count < attemptsMax) {
+        // Composed, so that the caller also gets an exception that the store throws.
+        then(
+            CompletableFuture.completedFuture(store).thenCompose(ClusterStore::read), _ -> begin());
+      } else {
+        done.completeExceptionally(failure);
+      }
+    }
+
+    private <T> void then(CompletableFuture<T> step, Consumer<T> next) {
+      var _ =
+          step.whenComplete(
+              (result, failure) -> {
+                if (failure == null) {
+                  next.accept(result);
+                } else {
+                  failed(Answer.unwrapped(failure));
+                }
+              });
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.rpc.Answer;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -16,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -275,10 +275,7 @@ final class DispatchLoop implements AutoCloseable {
   }
 
   private static ProposalOutcome outcome(Throwable failure) {
-    var cause =
-        failure instanceof CompletionException && failure.getCause() != null
-            ? failure.getCause()
-            : failure;
+    var cause = Answer.unwrapped(failure);
     return switch (cause) {
       case StoreException.ConflictException conflict ->
           new ProposalOutcome.Conflicting(String.valueOf(conflict.getMessage()));

@@ -9,16 +9,20 @@ import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/// Ends a unary RPC with its answer, or with an error status for the user. Runs on the call's own
-/// virtual thread, which may block.
+/// Ends a unary RPC with its answer, or with an error status for the user.
 public final class Answer {
 
   /// Maximum duration of a call in seconds. The caller's deadline may be earlier.
   public static final int SECONDS_MAX = 10;
+
+  private static final Logger LOG = LoggerFactory.getLogger(Answer.class);
 
   private Answer() {}
 
@@ -29,7 +33,7 @@ public final class Answer {
   }
 
   /// Sends the result of `work`, or the status that it throws. Any other exception is a bug and
-  /// propagates.
+  /// propagates. Runs on the call's own virtual thread, which may block.
   public static <T> void to(StreamObserver<T> observer, Work<T> work) {
     T answer;
     try {
@@ -44,6 +48,34 @@ public final class Answer {
     }
     observer.onNext(answer);
     observer.onCompleted();
+  }
+
+  /// Sends the result of `work` or its status, from the thread that completes it. Doesn't block.
+  public static <T> void when(StreamObserver<T> observer, CompletableFuture<T> work) {
+    var _ =
+        work.whenComplete(
+            (answer, failure) -> {
+              if (failure == null) {
+                observer.onNext(answer);
+                observer.onCompleted();
+                return;
+              }
+              switch (unwrapped(failure)) {
+                case StatusException refused -> observer.onError(refused);
+                case StoreException failed -> observer.onError(statusOf(failed));
+                case Throwable bug -> {
+                  LOG.error("a call failed", bug);
+                  observer.onError(bug);
+                }
+              }
+            });
+  }
+
+  /// A future's failure without the wrapper that later stages add.
+  public static Throwable unwrapped(Throwable failure) {
+    return failure instanceof CompletionException && failure.getCause() != null
+        ? failure.getCause()
+        : failure;
   }
 
   /// The current call's deadline, at most [#SECONDS_MAX] from now.
@@ -66,6 +98,9 @@ public final class Answer {
     } catch (ExecutionException e) {
       if (e.getCause() instanceof StoreException failure) {
         throw statusOf(failure);
+      }
+      if (e.getCause() instanceof StatusException refused) {
+        throw refused;
       }
       throw new IllegalStateException(e.getCause());
     }

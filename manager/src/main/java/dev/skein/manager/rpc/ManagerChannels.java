@@ -1,8 +1,8 @@
 package dev.skein.manager.rpc;
 
 import io.grpc.ChannelCredentials;
-import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -12,6 +12,10 @@ public final class ManagerChannels implements AutoCloseable {
 
   /// Maximum size of a message in bytes. Answers that could exceed it are streamed.
   public static final int MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
+
+  /// HTTP/2's flow-control window. It is fixed, because gRPC would tune it with a ping for each
+  /// message.
+  public static final int WINDOW_BYTES = 1024 * 1024;
 
   private static final int KEEP_ALIVE_SECONDS = 10;
   private static final int KEEP_ALIVE_TIMEOUT_SECONDS = 3;
@@ -32,7 +36,8 @@ public final class ManagerChannels implements AutoCloseable {
     return channels.computeIfAbsent(
         address,
         target ->
-            Grpc.newChannelBuilder(target, credentials)
+            NettyChannelBuilder.forTarget(target, credentials)
+                .flowControlWindow(WINDOW_BYTES)
                 .maxInboundMessageSize(MESSAGE_BYTES_MAX)
                 .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
                 .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)

@@ -5,6 +5,7 @@ import static dev.skein.manager.control.Specs.peer;
 import static dev.skein.manager.control.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.stats.ClusterStats;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
@@ -51,6 +52,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -62,6 +64,7 @@ class ControlServiceTest {
   private static final Instant NOW = Instant.parse("2026-01-02T03:04:05Z");
   private static final List<PeerStatus> PEERS = List.of(peer("m1", true, true));
 
+  private final AtomicInteger handOvers = new AtomicInteger();
   private final RacyStore store = new RacyStore();
   private final List<String> successors = new CopyOnWriteArrayList<>();
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
@@ -118,7 +121,8 @@ class ControlServiceTest {
             new Mutations(
                 store,
                 new Admission(SpecLimits.DEFAULT, () -> PEERS, random),
-                InstantSource.fixed(NOW)),
+                InstantSource.fixed(NOW),
+                threads),
             () -> PEERS,
             nodeId -> {
               successors.add(nodeId);
@@ -135,7 +139,19 @@ class ControlServiceTest {
             threads);
     var name = InProcessServerBuilder.generateName();
     server =
-        InProcessServerBuilder.forName(name).executor(threads).addService(service).build().start();
+        InProcessServerBuilder.forName(name)
+            .directExecutor()
+            .callExecutor(
+                new CallThreads(
+                    ControlService.NON_BLOCKING,
+                    (_, _) -> true,
+                    task -> {
+                      handOvers.incrementAndGet();
+                      threads.execute(task);
+                    }))
+            .addService(service)
+            .build()
+            .start();
     channel = InProcessChannelBuilder.forName(name).executor(threads).build();
   }
 
@@ -192,6 +208,34 @@ class ControlServiceTest {
   void aNameThatIsTakenMeanwhileIsToldAsSuch() {
     store.beforeProposals.add(() -> createBy("someone else"));
     assertThat(failure(this::create)).startsWith("ALREADY_EXISTS name conflicts");
+  }
+
+  @Test
+  void aChangeNeitherBlocksNorLeavesTheNetworkThread() throws Exception {
+    var stored = new CompletableFuture<Boolean>();
+    store.beforeProposals.add(
+        () -> {
+          var _ = stored.orTimeout(30, TimeUnit.SECONDS).join();
+        });
+    // In process, the calling thread is the network thread.
+    var answer =
+        ControlGrpc.newFutureStub(Objects.requireNonNull(channel))
+            .createService(CreateServiceRequest.newBuilder().setSpec(Specs.web()).build());
+    assertThat(answer).isNotDone();
+    stored.complete(true);
+    var id = answer.get().getId();
+    assertThat(handOvers).hasValue(0);
+    assertThat(get(ObjectKind.OBJECT_KIND_SERVICE, id).hasService()).isTrue();
+    assertThat(handOvers).hasPositiveValue();
+  }
+
+  @Test
+  void aBugInAChangeEndsItsCall() {
+    store.beforeProposals.add(
+        () -> {
+          throw new StackOverflowError();
+        });
+    assertThat(failure(this::create)).startsWith("UNKNOWN");
   }
 
   @Test

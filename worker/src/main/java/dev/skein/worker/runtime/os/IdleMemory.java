@@ -17,13 +17,19 @@ import org.slf4j.LoggerFactory;
 /// needed, and every page of its start-up cache that it has read once.
 ///
 /// The heap's spare pages become free. The cache's pages only move from the process to the kernel's
-/// inactive file cache, which is the first memory that tasks take. Not thread-safe.
+/// inactive file cache, which is the first memory that tasks take.
+///
+/// A daemon gets a roomier heap while it is busy: in a tight one, the
+/// collector marks all the time. Not thread-safe.
 public final class IdleMemory {
   /// Time between two calls of [#check].
   public static final Duration INTERVAL = Duration.ofSeconds(5);
 
   /// The daemon is idle if it used less processor time than this in an interval.
   private static final Duration IDLE = INTERVAL.dividedBy(10);
+
+  /// The daemon is busy if it used more processor time than this in an interval.
+  private static final Duration BUSY = INTERVAL.dividedBy(5);
 
   /// Shrinking costs a garbage collection, so the daemon must have grown by this factor.
   private static final double GROWTH = 1.1;
@@ -40,6 +46,7 @@ public final class IdleMemory {
   /// Addresses from `start` up to, but without, `end`.
   record Range(long start, long end) {}
 
+  private final HeapRoom heap = new HeapRoom();
   private Duration used = Duration.ZERO;
   private boolean settling;
   private long settledPages;
@@ -48,7 +55,14 @@ public final class IdleMemory {
   public void check() {
     try {
       var pages = Long.parseLong(Files.readString(Path.of("/proc/self/statm")).split(" ", -1)[1]);
-      if (isDue(processorTime(), pages)) {
+      var time = processorTime();
+      // The first interval holds the start.
+      if (used.isPositive() && time.minus(used).compareTo(BUSY) > 0) {
+        heap.widen();
+      } else {
+        heap.restore();
+      }
+      if (isDue(time, pages)) {
         // Concurrent, by the launcher's flags: a long pause would cost a leader its place.
         System.gc();
         // The collection itself must not count as a burst.

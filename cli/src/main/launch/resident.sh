@@ -31,8 +31,9 @@ ask_resident() {
   ); then
     # As in the JVM, a reader that has had enough is no error.
     trap '' PIPE
-    printf %s "${resident_answer%.}" 2>/dev/null
-    exit 0
+    if printf %s "${resident_answer%.}" 2>/dev/null || [ ! -f /dev/stdout ]; then exit 0; fi
+    echo 'skein: cannot write the output: is the disk full?' >&2
+    exit 1
   elif [ $? = 124 ]; then
     # Dismiss it, so that the next command does not wait too.
     rm -f "$resident/pid"

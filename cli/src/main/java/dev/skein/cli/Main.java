@@ -8,6 +8,8 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +34,16 @@ public final class Main {
             interrupts,
             // The launcher checks for a terminal; in Java this takes several milliseconds.
             Boolean.getBoolean("skein.terminal"));
-    int code = new Program(context).run(List.of(words));
+    int code =
+        new Program(context)
+            .run(List.of(words)); // A pipe's reader that has had enough is no error.
+    if (code == ExitCode.SUCCESS
+        && context.out().checkError()
+        && Files.isRegularFile(Path.of("/dev/stdout"))) {
+      context.err().println("skein: cannot write the output: is the disk full?");
+      context.err().flush();
+      code = ExitCode.FAILURE;
+    }
     if (code == ExitCode.SUCCESS
         && context.shareable()
         && Boolean.getBoolean("skein.resident.missing")) {

@@ -93,6 +93,11 @@ class PackagedClientTest {
     assertThat(run(0, "echo input | { skein node ls -q; cat; }").out()).isEqualTo("n1\ninput\n");
     assertThat(run(0, "{ skein task inspect big; echo $? >&2; } | :").err()).isEqualTo("0\n");
 
+    // Writing to a file that is open for reading fails, as on a full disk.
+    Result lost = new Result(1, "", "skein: cannot write the output: is the disk full?\n");
+    assertThat(run(0, "skein node ls 1<out")).isEqualTo(lost);
+    assertThat(run(1, "SKEIN_NO_RESIDENT=1 skein node ls 1<out")).isEqualTo(lost);
+
     assertThat(run(1, "SKEIN_HOST=/nowhere skein node ls").code()).isEqualTo(125);
     assertThat(run(1, "SKEIN_NO_RESIDENT=1 skein node ls -q")).isEqualTo(NODES);
     assertThat(run(1, "cp -a 'a package' other; other/bin/skein node ls -q")).isEqualTo(NODES);

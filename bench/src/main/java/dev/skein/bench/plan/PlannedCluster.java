@@ -140,7 +140,8 @@ final class PlannedCluster {
       var start = threadNanos();
       var sets = core.plan(now);
       planNanos += threadNanos() - start;
-      if (sets.isEmpty()) {
+      // A round is bounded, so an empty one may leave work.
+      if (sets.isEmpty() && !core.hasWork(now)) {
         return;
       }
       sets.forEach(this::commit);
@@ -156,9 +157,11 @@ final class PlannedCluster {
   ///
   /// @throws IllegalStateException when there is something to do
   void requireNothingToDo() {
-    var sets = core.plan(now);
-    if (!sets.isEmpty()) {
-      throw new IllegalStateException("a new leader would do more: " + sets.getFirst());
+    while (core.hasWork(now)) {
+      var sets = core.plan(now);
+      if (!sets.isEmpty()) {
+        throw new IllegalStateException("a new leader would do more: " + sets.getFirst());
+      }
     }
   }
 

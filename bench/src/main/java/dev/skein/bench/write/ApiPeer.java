@@ -14,31 +14,36 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.Version;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /// Three unmodified daemons. Each writer updates its own service through the leader's gRPC control
 /// API; all share one connection with mutual TLS. A write includes admission, version checks, the
 /// store with encryption at rest, the watchers and the control loop.
 @RealTime
 final class ApiPeer implements Peer {
-  private static final int WRITERS_MAX = 64;
+  static final int WRITERS_MAX = 64;
 
   private final LocalCluster cluster;
   private final List<String> ids = new ArrayList<>();
   // One per writer.
   private final List<Version> versions = new ArrayList<>();
+  // Null before the first run and after a failed one: the leader may have changed.
+  private @Nullable ControlConnection connection;
   private final Random random = new Random(1);
 
   ApiPeer() throws IOException, InterruptedException {
     cluster = LocalCluster.start(3, 0);
-    try (var connection = ControlConnection.to(cluster.leader())) {
+    try (var setUp = ControlConnection.to(cluster.leader())) {
       for (var i = 0; i < WRITERS_MAX; i++) {
-        var request = CreateServiceRequest.newBuilder().setSpec(spec(i)).build();
-        ids.add(connection.control().createService(request).getId());
+        var request = CreateServiceRequest.newBuilder().setSpec(spec(i, random)).build();
+        ids.add(setUp.control().createService(request).getId());
       }
     }
   }
@@ -49,12 +54,16 @@ final class ApiPeer implements Peer {
     return control.get(request).getObject().getService().getVersion();
   }
 
-  private ServiceSpec spec(int writer) {
+  static String value(Random random) {
     var value = new byte[WriteBench.VALUE_BYTES / 2];
     random.nextBytes(value);
+    return HexFormat.of().formatHex(value);
+  }
+
+  static ServiceSpec spec(int writer, Random random) {
     return ServiceSpec.newBuilder()
         .setName("writer-" + writer)
-        .putLabels("value", HexFormat.of().formatHex(value))
+        .putLabels("value", value(random))
         .setTaskTemplate(
             TaskSpec.newBuilder()
                 .setRuntime("process")
@@ -71,11 +80,31 @@ final class ApiPeer implements Peer {
 
   @Override
   public ClosedLoop.Result run(int writers, double seconds) throws Exception {
-    try (var connection = ControlConnection.to(cluster.leader())) {
-      var control = connection.control();
-      versions.clear();
-      ids.forEach(id -> versions.add(version(control, id)));
+    try {
+      var control = control();
       return ClosedLoop.run(writers, seconds, writer -> write(control, writer));
+    } catch (ExecutionException | StatusRuntimeException e) {
+      disconnect();
+      throw e;
+    }
+  }
+
+  /// Keeps one connection for all runs, as [EtcdPeer] does.
+  private ControlGrpc.ControlBlockingStub control() throws IOException, InterruptedException {
+    if (connection != null) {
+      return connection.control();
+    }
+    connection = ControlConnection.to(cluster.leader());
+    var control = connection.control();
+    versions.clear();
+    ids.forEach(id -> versions.add(version(control, id)));
+    return control;
+  }
+
+  private void disconnect() {
+    if (connection != null) {
+      connection.close();
+      connection = null;
     }
   }
 
@@ -85,22 +114,19 @@ final class ApiPeer implements Peer {
             UpdateServiceRequest.newBuilder()
                 .setRef(ids.get(writer))
                 .setVersion(versions.get(writer))
-                .setSpec(spec(writer))
+                .setSpec(spec(writer, random))
                 .build());
     versions.set(writer, answer.getVersion());
   }
 
   @Override
   public List<Long> processes() throws IOException {
-    var pids = new ArrayList<Long>();
-    for (var node : cluster.nodes()) {
-      pids.add(node.process().orElseThrow().pid());
-    }
-    return pids;
+    return cluster.processes();
   }
 
   @Override
   public void close() throws IOException {
+    disconnect();
     cluster.close();
   }
 }

@@ -16,14 +16,14 @@ import java.util.concurrent.ExecutionException;
 /// Each has three processes with fsync on the same disk. They take turns within each round, with 64
 /// writers and with one.
 ///
-/// Arguments: rounds (5), seconds for each measurement (5), and which of `store,api,etcd` (all).
-/// Needs Debian's `etcd-server`.
+/// Arguments: rounds (5), seconds for each measurement (5), and which of `store,api,http,etcd` (all
+/// but `http`). Needs Debian's `etcd-server`.
 @RealTime
 public final class WriteBench {
   static final int VALUE_BYTES = 1024;
   private static final int[] WRITERS = {64, 1};
 
-  /// Uncounted first rounds, until the code is compiled.
+  /// First rounds, while the code is compiled. They are reported apart.
   private static final int WARM_UP_ROUNDS = 2;
 
   private static final int REPEATS_MAX = 5;
@@ -58,6 +58,7 @@ public final class WriteBench {
           switch (name) {
             case "store" -> new StorePeer();
             case "api" -> new ApiPeer();
+            case "http" -> new HttpPeer();
             case "etcd" -> new EtcdPeer();
             default -> throw new IllegalArgumentException("unknown peer " + name);
           });
@@ -71,6 +72,7 @@ public final class WriteBench {
   }
 
   private void run(int rounds, double seconds) throws Exception {
+    var cold = new LinkedHashMap<String, Double>();
     for (var round = -WARM_UP_ROUNDS; round < rounds; round++) {
       for (var writers : WRITERS) {
         for (var peer : peers) {
@@ -80,12 +82,17 @@ public final class WriteBench {
             var micros = (processorSeconds(peer) - before) * 1e6 / (result.perSecond() * seconds);
             results.computeIfAbsent(key(peer, writers), _ -> new ArrayList<>()).add(result);
             costs.computeIfAbsent(key(peer, writers), _ -> new ArrayList<>()).add(micros);
-          } else if (round == -WARM_UP_ROUNDS) {
-            Figures.print(key(peer, writers) + ", cold", "%.0f/s".formatted(result.perSecond()));
+          } else {
+            cold.merge(key(peer, writers), result.perSecond() / WARM_UP_ROUNDS, Double::sum);
           }
         }
       }
     }
+    cold.forEach(
+        (what, rate) ->
+            Figures.print(
+                what + ", first %.0f s".formatted(WARM_UP_ROUNDS * seconds),
+                "%.0f/s".formatted(rate)));
     report();
   }
 

@@ -122,7 +122,7 @@ public final class DaemonCommand implements CommandProvider {
     Priority.raise();
     try (var _ = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
-      while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {
+      while (!context.interrupts().await(IdleMemory.TICK.toNanos())) {
         memory.check();
       }
     }

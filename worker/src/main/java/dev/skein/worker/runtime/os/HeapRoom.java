@@ -2,9 +2,11 @@ package dev.skein.worker.runtime.os;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import java.lang.management.ManagementFactory;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Sets how much of the heap the JVM keeps free. The heap's limit stays. Not thread-safe.
+/// Keeps more of the heap free while the daemon is busy: in the tight heap of an idle daemon, the
+/// collector would mark all the time. The heap's limit stays. Not thread-safe.
 final class HeapRoom {
   private static final String MIN = "MinHeapFreeRatio";
   private static final String MAX = "MaxHeapFreeRatio";
@@ -12,13 +14,40 @@ final class HeapRoom {
   /// G1 begins to mark when 45 % of the heap is used.
   private static final FreePercent WIDE = new FreePercent(70, 90);
 
+  /// Processor time that makes a tick busy.
+  private static final Duration BUSY = IdleMemory.TICK.dividedBy(5);
+
+  /// Busy ticks in a row that widen the heap, and others in a row that restore it.
+  private static final int WIDEN_TICKS = 2;
+
+  private static final int RESTORE_TICKS = 10;
+
   private record FreePercent(int min, int max) {}
 
   /// Null unless the heap is widened.
   private @Nullable FreePercent configured;
 
+  private Duration used = Duration.ZERO;
+  private int busyTicks;
+  private int calmTicks;
+
+  /// Call it each [IdleMemory#TICK].
+  ///
+  /// @param processorTime used since the process started
+  void follow(Duration processorTime) {
+    var busy = used.isPositive() && processorTime.minus(used).compareTo(BUSY) > 0;
+    used = processorTime;
+    busyTicks = busy ? busyTicks + 1 : 0;
+    calmTicks = busy ? 0 : calmTicks + 1;
+    if (busyTicks >= WIDEN_TICKS) {
+      widen();
+    } else if (calmTicks >= RESTORE_TICKS) {
+      restore();
+    }
+  }
+
   /// Lets the next collections grow the heap.
-  void widen() {
+  private void widen() {
     if (configured == null) {
       configured = new FreePercent(get(MIN), get(MAX));
       // The JVM refuses a minimum above the maximum, so the order matters.

@@ -17,19 +17,16 @@ import org.slf4j.LoggerFactory;
 /// needed, and every page of its start-up cache that it has read once.
 ///
 /// The heap's spare pages become free. The cache's pages only move from the process to the kernel's
-/// inactive file cache, which is the first memory that tasks take.
-///
-/// A daemon gets a roomier heap while it is busy: in a tight one, the
-/// collector marks all the time. Not thread-safe.
+/// inactive file cache, which is the first memory that tasks take. Not thread-safe.
 public final class IdleMemory {
   /// Time between two calls of [#check].
-  public static final Duration INTERVAL = Duration.ofSeconds(5);
+  public static final Duration TICK = Duration.ofSeconds(1);
+
+  private static final int TICKS = 5;
+  private static final Duration INTERVAL = TICK.multipliedBy(TICKS);
 
   /// The daemon is idle if it used less processor time than this in an interval.
   private static final Duration IDLE = INTERVAL.dividedBy(10);
-
-  /// The daemon is busy if it used more processor time than this in an interval.
-  private static final Duration BUSY = INTERVAL.dividedBy(5);
 
   /// Shrinking costs a garbage collection, so the daemon must have grown by this factor.
   private static final double GROWTH = 1.1;
@@ -47,22 +44,24 @@ public final class IdleMemory {
   record Range(long start, long end) {}
 
   private final HeapRoom heap = new HeapRoom();
+  private long ticks;
   private Duration used = Duration.ZERO;
   private boolean settling;
   private long settledPages;
 
-  /// Shrinks this process if it is idle and has grown. Does nothing on other systems than Linux.
+  /// Gives a busy process [HeapRoom]. On Linux, shrinks an idle one that has grown.
   public void check() {
+    heap.follow(processorTime());
+    if (++ticks % TICKS == 0) {
+      shrinkIfDue();
+    }
+  }
+
+  private void shrinkIfDue() {
     try {
       var pages = Long.parseLong(Files.readString(Path.of("/proc/self/statm")).split(" ", -1)[1]);
-      var time = processorTime();
-      // The first interval holds the start.
-      if (used.isPositive() && time.minus(used).compareTo(BUSY) > 0) {
-        heap.widen();
-      } else {
+      if (isDue(processorTime(), pages)) {
         heap.restore();
-      }
-      if (isDue(time, pages)) {
         // Concurrent, by the launcher's flags: a long pause would cost a leader its place.
         System.gc();
         // The collection itself must not count as a burst.

@@ -26,6 +26,8 @@ public final class WriteBench {
   /// First rounds, while the code is compiled. They are reported apart.
   private static final int WARM_UP_ROUNDS = 2;
 
+  private static final int REHEARSAL_ROUNDS = 3;
+  private static final int REHEARSAL_SECONDS = 10;
   private static final int REPEATS_MAX = 5;
 
   private final List<Peer> peers = new ArrayList<>();
@@ -43,12 +45,29 @@ public final class WriteBench {
     Figures.machine();
     // As in a daemon, which is what calls the leader.
     BoringSsl.install();
+    warmUpClient(which);
     var bench = new WriteBench();
     try {
       bench.open(which);
       bench.run(rounds, seconds);
     } finally {
       bench.close();
+    }
+  }
+
+  /// Gets this process's own code compiled, on clusters that are then thrown away. Otherwise its
+  /// compilers would take the processors from the peer that runs first.
+  private static void warmUpClient(List<String> which) throws Exception {
+    var rehearsal = new WriteBench();
+    try {
+      rehearsal.open(which.stream().filter(name -> !name.equals("store")).toList());
+      for (var round = 0; round < REHEARSAL_ROUNDS; round++) {
+        for (var peer : rehearsal.peers) {
+          var _ = run(peer, WRITERS[0], REHEARSAL_SECONDS);
+        }
+      }
+    } finally {
+      rehearsal.close();
     }
   }
 

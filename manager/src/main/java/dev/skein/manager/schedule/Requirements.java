@@ -144,7 +144,10 @@ public record Requirements(
   }
 
   private boolean hasRuntime(Node node) {
-    for (var capability : node.getDescription().getCapabilitiesList()) {
+    // Without an iterator: this runs for each node and each waiting service.
+    var description = node.getDescription();
+    for (var i = 0; i < description.getCapabilitiesCount(); i++) {
+      var capability = description.getCapabilities(i);
       if (capability.getName().equals(runtime)) {
         return capability.getAvailable();
       }

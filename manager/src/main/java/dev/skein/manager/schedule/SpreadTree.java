@@ -25,29 +25,42 @@ final class SpreadTree {
     this.labels = labels;
     this.order =
         strategy == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK
-            ? Candidate.FULLEST_FIRST
-            : Candidate.EMPTIEST_FIRST;
+            ? Candidate::fullestFirst
+            : Candidate::emptiestFirst;
     this.root = newBranch(0);
   }
 
   /// A node with the values that rank it. Its id breaks ties, so that the order is always the same.
+  /// The orders are written out: chained comparators took a tenth of all planning.
   ///
   /// @param load the node's load with one more task
   record Candidate(Node node, int failures, int tasksOfService, int tasks, Load load) {
     /// To spread: fewer failures, fewer tasks of the service, less reserved, fewer tasks.
-    static final Comparator<Candidate> EMPTIEST_FIRST =
-        Comparator.comparingInt(Candidate::failures)
-            .thenComparingInt(Candidate::tasksOfService)
-            .thenComparingLong(candidate -> candidate.load.parts())
-            .thenComparingInt(Candidate::tasks)
-            .thenComparing(candidate -> candidate.node.getId());
+    static int emptiestFirst(Candidate a, Candidate b) {
+      if (a.failures != b.failures) {
+        return Integer.compare(a.failures, b.failures);
+      }
+      if (a.tasksOfService != b.tasksOfService) {
+        return Integer.compare(a.tasksOfService, b.tasksOfService);
+      }
+      return orById(byUse(a, b), a, b);
+    }
 
     /// To pack: fewer failures, more reserved, more tasks.
-    static final Comparator<Candidate> FULLEST_FIRST =
-        Comparator.comparingInt(Candidate::failures)
-            .thenComparing(Comparator.<Candidate>comparingLong(c -> c.load.parts()).reversed())
-            .thenComparing(Comparator.comparingInt(Candidate::tasks).reversed())
-            .thenComparing(candidate -> candidate.node.getId());
+    static int fullestFirst(Candidate a, Candidate b) {
+      return a.failures != b.failures
+          ? Integer.compare(a.failures, b.failures)
+          : orById(-byUse(a, b), a, b);
+    }
+
+    private static int byUse(Candidate a, Candidate b) {
+      var order = Long.compare(a.load.parts(), b.load.parts());
+      return order != 0 ? order : Integer.compare(a.tasks, b.tasks);
+    }
+
+    private static int orById(int order, Candidate a, Candidate b) {
+      return order != 0 ? order : a.node.getId().compareTo(b.node.getId());
+    }
 
     Candidate withOneMore() {
       return new Candidate(node, failures, tasksOfService + 1, tasks + 1, load.withOneMore());

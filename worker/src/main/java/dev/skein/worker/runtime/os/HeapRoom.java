@@ -11,8 +11,11 @@ final class HeapRoom {
   private static final String MIN = "MinHeapFreeRatio";
   private static final String MAX = "MaxHeapFreeRatio";
 
-  /// G1 begins to mark when 45 % of the heap is used.
-  private static final FreePercent WIDE = new FreePercent(70, 90);
+  /// Free bytes of a wide heap: G1 begins to mark when 45 % of it is used. Not a share, or a large
+  /// heap would grow by gigabytes.
+  private static final long FREE_MIN = 160L << 20;
+
+  private static final long FREE_MAX = 256L << 20;
 
   /// Processor time that makes a tick busy.
   private static final Duration BUSY = IdleMemory.TICK.dividedBy(5);
@@ -34,35 +37,47 @@ final class HeapRoom {
   /// Call it each [IdleMemory#TICK].
   ///
   /// @param processorTime used since the process started
-  void follow(Duration processorTime) {
+  /// @param heapBytes in use now
+  void follow(Duration processorTime, long heapBytes) {
     var busy = used.isPositive() && processorTime.minus(used).compareTo(BUSY) > 0;
     used = processorTime;
     busyTicks = busy ? busyTicks + 1 : 0;
     calmTicks = busy ? 0 : calmTicks + 1;
-    if (busyTicks >= WIDEN_TICKS) {
-      widen();
-    } else if (calmTicks >= RESTORE_TICKS) {
+    if (calmTicks >= RESTORE_TICKS) {
       restore();
+    } else if (busyTicks >= WIDEN_TICKS || configured != null) {
+      widen(heapBytes);
     }
   }
 
   /// Lets the next collections grow the heap.
-  private void widen() {
+  private void widen(long heapBytes) {
     if (configured == null) {
       configured = new FreePercent(get(MIN), get(MAX));
-      // The JVM refuses a minimum above the maximum, so the order matters.
-      set(MAX, Math.max(configured.max, WIDE.max));
-      set(MIN, Math.max(configured.min, WIDE.min));
     }
+    use(
+        new FreePercent(
+            Math.max(configured.min, percent(FREE_MIN, heapBytes)),
+            Math.max(configured.max, percent(FREE_MAX, heapBytes))));
+  }
+
+  private static int percent(long free, long heapBytes) {
+    return (int) (100 * free / (free + heapBytes));
   }
 
   /// Goes back to the JVM's flags.
   void restore() {
     if (configured != null) {
-      set(MIN, configured.min);
-      set(MAX, configured.max);
+      use(configured);
       configured = null;
     }
+  }
+
+  private static void use(FreePercent free) {
+    // The JVM refuses a minimum above the maximum.
+    set(MIN, 0);
+    set(MAX, free.max);
+    set(MIN, free.min);
   }
 
   static int get(String flag) {

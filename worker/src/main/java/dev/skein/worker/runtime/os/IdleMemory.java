@@ -51,7 +51,8 @@ public final class IdleMemory {
 
   /// Gives a busy process [HeapRoom]. On Linux, shrinks an idle one that has grown.
   public void check() {
-    heap.follow(processorTime());
+    var jvm = Runtime.getRuntime();
+    heap.follow(processorTime(), jvm.totalMemory() - jvm.freeMemory());
     if (++ticks % TICKS == 0) {
       shrinkIfDue();
     }

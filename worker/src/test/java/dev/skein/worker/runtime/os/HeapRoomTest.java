@@ -8,6 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class HeapRoomTest {
   private final HeapRoom heap = new HeapRoom();
+  private long heapBytes = 50L << 20;
   private Duration used = Duration.ZERO;
 
   @Test
@@ -24,10 +25,19 @@ class HeapRoomTest {
     assertThat(ratios()).isEqualTo(flags);
   }
 
+  @Test
+  void aLargeHeapHasRoomEnough() {
+    var flags = ratios();
+    work(3, 900);
+    heapBytes = 4L << 30;
+    work(1, 900);
+    assertThat(ratios()).isEqualTo(flags);
+  }
+
   private void work(int ticks, int millisEach) {
     for (var i = 0; i < ticks; i++) {
       used = used.plusMillis(millisEach);
-      heap.follow(used);
+      heap.follow(used, heapBytes);
     }
   }
 

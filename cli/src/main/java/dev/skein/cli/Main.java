@@ -34,9 +34,8 @@ public final class Main {
             interrupts,
             // The launcher checks for a terminal; in Java this takes several milliseconds.
             Boolean.getBoolean("skein.terminal"));
-    int code =
-        new Program(context)
-            .run(List.of(words)); // A pipe's reader that has had enough is no error.
+    int code = new Program(context).run(List.of(words));
+    // A pipe's reader that has had enough is no error.
     if (code == ExitCode.SUCCESS
         && context.out().checkError()
         && Files.isRegularFile(Path.of("/dev/stdout"))) {

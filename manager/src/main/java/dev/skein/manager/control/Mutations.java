@@ -32,10 +32,11 @@ public final class Mutations {
   /// @param clock timestamps for changes
   /// @param threads runs the admissions, which may take long in a large cluster
   public Mutations(ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
-    this.threads = threads;
+
     this.store = store;
     this.admission = admission;
     this.clock = clock;
+    this.threads = threads;
   }
 
   /// A committed mutation.
@@ -114,6 +115,7 @@ public final class Mutations {
     private void failed(Throwable failure) {
       var attemptsMax =
           switch (failure) {
+            // The first state may be outdated; later ones are proven.
             case Rejection _ -> 2;
             case StoreException.ConflictException _ ->
                 mutation instanceof Mutation.CreateObject ? CREATE_ATTEMPTS_MAX : ATTEMPTS_MAX;

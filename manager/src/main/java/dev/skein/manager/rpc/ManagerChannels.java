@@ -13,8 +13,7 @@ public final class ManagerChannels implements AutoCloseable {
   /// Maximum size of a message in bytes. Answers that could exceed it are streamed.
   public static final int MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
-  /// HTTP/2's flow-control window. It is fixed, because gRPC would tune it with a ping for each
-  /// message.
+  /// HTTP/2's flow-control window. It is fixed, because gRPC would tune it with frequent pings.
   public static final int WINDOW_BYTES = 1024 * 1024;
 
   private static final int KEEP_ALIVE_SECONDS = 10;

@@ -61,10 +61,11 @@ final class GroupCommit {
 
   /// @param later runs a task after [RaftLimits#LINGER]
   GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions, Executor later) {
-    this.later = later;
+
     this.log = log;
     this.notLeader = notLeader;
     this.completions = completions;
+    this.later = later;
   }
 
   /// @param record the record, or null for a barrier

@@ -32,7 +32,6 @@ public final class Mutations {
   /// @param clock timestamps for changes
   /// @param threads runs the admissions, which may take long in a large cluster
   public Mutations(ClusterStore store, Admission admission, InstantSource clock, Executor threads) {
-
     this.store = store;
     this.admission = admission;
     this.clock = clock;

@@ -61,7 +61,6 @@ final class GroupCommit {
 
   /// @param later runs a task after [RaftLimits#LINGER]
   GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions, Executor later) {
-
     this.log = log;
     this.notLeader = notLeader;
     this.completions = completions;

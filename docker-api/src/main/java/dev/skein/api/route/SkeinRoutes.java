@@ -10,6 +10,7 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.model.monitor.HeapUse;
 import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.state.SnapshotCodec;
 import io.grpc.StatusException;
@@ -79,12 +80,12 @@ final class SkeinRoutes {
   }
 
   private static JsonObject memory() {
-    var runtime = Runtime.getRuntime();
+    var heap = HeapUse.now();
     var json = new JsonObject();
     json.addProperty("ResidentBytes", Host.residentBytes());
-    json.addProperty("HeapUsedBytes", runtime.totalMemory() - runtime.freeMemory());
-    json.addProperty("HeapCommittedBytes", runtime.totalMemory());
-    json.addProperty("HeapMaxBytes", runtime.maxMemory());
+    json.addProperty("HeapUsedBytes", heap.usedBytes());
+    json.addProperty("HeapCommittedBytes", heap.committedBytes());
+    json.addProperty("HeapMaxBytes", Runtime.getRuntime().maxMemory());
     return json;
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.node.monitor;
 
+import dev.skein.model.monitor.HeapUse;
 import dev.skein.model.monitor.Metrics;
 import dev.skein.worker.runtime.os.ProcFs;
 import java.nio.file.Path;
@@ -38,13 +39,17 @@ public final class ProcessMetrics {
       metrics.gauge("process_open_fds", "Open files of the daemon.", open.length);
     }
     metrics.gauge("process_max_fds", "Limit of open files.", openFilesMax);
-    var jvm = Runtime.getRuntime();
     metrics.gauge(
         "jvm_memory_used_bytes",
         "Memory in use, garbage included.",
-        jvm.totalMemory() - jvm.freeMemory(),
+        HeapUse.now().usedBytes(),
         "area",
         "heap");
-    metrics.gauge("jvm_memory_max_bytes", "Limit of memory.", jvm.maxMemory(), "area", "heap");
+    metrics.gauge(
+        "jvm_memory_max_bytes",
+        "Limit of memory.",
+        Runtime.getRuntime().maxMemory(),
+        "area",
+        "heap");
   }
 }

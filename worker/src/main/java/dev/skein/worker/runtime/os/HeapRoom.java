@@ -17,15 +17,23 @@ final class HeapRoom {
 
   private static final long FREE_MAX = 256L << 20;
 
+  /// A heap counts as at least this full. Near 100 % free, the JVM would grow it to its limit.
+  private static final long USED_MIN = 32L << 20;
+
   /// Processor time that makes a tick busy.
   private static final Duration BUSY = IdleMemory.TICK.dividedBy(5);
 
-  /// Busy ticks in a row that widen the heap, and others in a row that restore it.
+  /// Consecutive busy ticks before the heap is widened.
   private static final int WIDEN_TICKS = 2;
 
+  /// Consecutive calm ticks before it is restored.
   private static final int RESTORE_TICKS = 10;
 
   private record FreePercent(int min, int max) {}
+
+  /// Loaded at the start: it opens a native library, and a busy daemon may have no descriptor left.
+  private final HotSpotDiagnosticMXBean jvm =
+      ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
 
   /// Null unless the heap is widened.
   private @Nullable FreePercent configured;
@@ -62,7 +70,7 @@ final class HeapRoom {
   }
 
   private static int percent(long free, long heapBytes) {
-    return (int) (100 * free / (free + heapBytes));
+    return (int) (100 * free / (free + Math.max(USED_MIN, heapBytes)));
   }
 
   /// Goes back to the JVM's flags.
@@ -73,22 +81,18 @@ final class HeapRoom {
     }
   }
 
-  private static void use(FreePercent free) {
+  private void use(FreePercent free) {
     // The JVM refuses a minimum above the maximum.
     set(MIN, 0);
     set(MAX, free.max);
     set(MIN, free.min);
   }
 
-  static int get(String flag) {
-    return Integer.parseInt(jvm().getVMOption(flag).getValue());
+  int get(String flag) {
+    return Integer.parseInt(jvm.getVMOption(flag).getValue());
   }
 
-  private static void set(String flag, int percent) {
-    jvm().setVMOption(flag, Integer.toString(percent));
-  }
-
-  private static HotSpotDiagnosticMXBean jvm() {
-    return ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
+  private void set(String flag, int percent) {
+    jvm.setVMOption(flag, Integer.toString(percent));
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.os;
 
+import dev.skein.model.monitor.HeapUse;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -51,8 +52,7 @@ public final class IdleMemory {
 
   /// Gives a busy process [HeapRoom]. On Linux, shrinks an idle one that has grown.
   public void check() {
-    var jvm = Runtime.getRuntime();
-    heap.follow(processorTime(), jvm.totalMemory() - jvm.freeMemory());
+    heap.follow(processorTime(), HeapUse.now().usedBytes());
     if (++ticks % TICKS == 0) {
       shrinkIfDue();
     }

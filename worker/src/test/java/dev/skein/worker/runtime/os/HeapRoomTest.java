@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class HeapRoomTest {
   private final HeapRoom heap = new HeapRoom();
@@ -34,6 +37,19 @@ class HeapRoomTest {
     assertThat(ratios()).isEqualTo(flags);
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {-(160L << 20), -(8L << 20), 0, 1})
+  void aHeapThatSeemsEmptyDoesNotGrowToItsLimit(long measured) {
+    heapBytes = measured;
+    work(3, 900);
+    assertThat(ratios()).allMatch(percent -> percent < 90);
+  }
+
+  @AfterEach
+  void restore() {
+    heap.restore();
+  }
+
   private void work(int ticks, int millisEach) {
     for (var i = 0; i < ticks; i++) {
       used = used.plusMillis(millisEach);
@@ -41,7 +57,7 @@ class HeapRoomTest {
     }
   }
 
-  private static List<Integer> ratios() {
-    return List.of(HeapRoom.get("MinHeapFreeRatio"), HeapRoom.get("MaxHeapFreeRatio"));
+  private List<Integer> ratios() {
+    return List.of(heap.get("MinHeapFreeRatio"), heap.get("MaxHeapFreeRatio"));
   }
 }

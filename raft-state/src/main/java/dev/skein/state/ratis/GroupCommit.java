@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// While fewer than [RaftLimits#ENTRIES_IN_FLIGHT_MAX] entries are in flight, a proposal goes out
 /// at once, on its caller's thread; otherwise it shares an entry with the others that wait. An
 /// entry costs as much as a dozen proposals, however small it is. So if many writers waited for the
-/// last entry, the next one lingers briefly for as many proposals, like Kafka's `linger.ms`.
+/// last entry, the next one lingers briefly for more proposals, like Kafka's `linger.ms`.
 ///
 /// Entries keep the order of the proposals. Thread-safe; futures complete on the given executor
 /// only.
@@ -109,7 +109,13 @@ final class GroupCommit {
       if (!inFlight.remove(batch)) {
         return;
       }
-      expected = proposals < RaftLimits.LINGER_WRITERS_MIN ? 0 : proposals;
+      // Only half: proposals that come on their own, not as soon as the last ones are answered,
+      // would
+      // otherwise make each entry larger and later than the one before.
+      expected =
+          proposals < RaftLimits.LINGER_WRITERS_MIN
+              ? 0
+              : Math.min(proposals / 2, RaftLimits.ENTRY_RECORDS_MAX);
       batch.proposals().forEach(this::release);
     }
     if (failure != null) {

@@ -49,10 +49,38 @@ final class GroupCommitTest {
   @Test
   void anEntryLingersForManyWriters() {
     serve(64);
-    propose(63);
+    propose(31);
     assertThat(inFlight()).isEmpty();
     propose(1);
-    assertThat(inFlight()).containsExactly(64);
+    assertThat(inFlight()).containsExactly(32);
+  }
+
+  @Test
+  void aFullEntryDoesNotLinger() {
+    serve(RaftLimits.ENTRY_RECORDS_MAX * 3);
+    assertThat(inFlight())
+        .containsExactly(RaftLimits.ENTRY_RECORDS_MAX, RaftLimits.ENTRY_RECORDS_MAX);
+    propose(RaftLimits.ENTRY_RECORDS_MAX);
+    finish();
+    assertThat(inFlight())
+        .containsExactly(RaftLimits.ENTRY_RECORDS_MAX, RaftLimits.ENTRY_RECORDS_MAX);
+  }
+
+  @Test
+  void steadyProposalsStopLingeringAfterAStall() {
+    serve(64);
+    for (int i = 0; i < 200; i++) {
+      propose(1);
+      if (!entries.isEmpty()) {
+        propose(1); // Comes while the entry is stored.
+        finish();
+      }
+    }
+    while (!entries.isEmpty()) {
+      finish();
+    }
+    propose(1);
+    assertThat(inFlight()).containsExactly(1);
   }
 
   @Test

@@ -2,8 +2,6 @@ package dev.skein.state.ratis;
 
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import org.apache.ratis.grpc.server.GrpcLogAppender;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -19,13 +17,13 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Under load, only the [FastestQuorum] gets each entry at once. A [Throttle] batches the entries
 /// for the other followers, which saves messages and fsyncs. The price: when a fast follower
-/// stalls, or the members change, a commit waits up to [Throttle#INTERVAL] longer. Periodic
-/// heartbeats are never delayed.
-final class PacedAppender extends GrpcLogAppender {
+/// stalls, or the members change, a commit waits up to [Throttle#INTERVAL] longer. And if only a
+/// slow follower survives a lost quorum, it may lack the writes of that time. Periodic heartbeats
+/// are never delayed.
+final class PacedAppender extends GrpcLogAppender implements AppenderPause.Pace {
   private final FastestQuorum<PacedAppender> quorum;
   private final LongSupplier nanoTime;
-  private final Pause pause = new Pause();
-  private volatile @Nullable Thread thread;
+  private final AppenderPause pause;
 
   // Owned by the appender's thread.
   private final Throttle messages;
@@ -39,12 +37,12 @@ final class PacedAppender extends GrpcLogAppender {
     super(server, leader, follower);
     this.quorum = quorum;
     this.nanoTime = nanoTime;
+    this.pause = new AppenderPause(this, nanoTime);
     this.messages = new Throttle(nanoTime.getAsLong());
   }
 
   @Override
   public void run() throws IOException {
-    thread = Thread.currentThread();
     quorum.add(this);
     try {
       super.run();
@@ -68,8 +66,14 @@ final class PacedAppender extends GrpcLogAppender {
     return pause;
   }
 
-  /// Whether a commit waits for entries that this follower was not sent.
-  private boolean isUrgent() {
+  @Override
+  public long delayNanos(long nowNanos) {
+    return Math.min(
+        messages.delayNanos(nowNanos), TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs()));
+  }
+
+  @Override
+  public boolean isUrgent() {
     try {
       return quorum.includes(this) && hasAppendEntries();
     } catch (IllegalStateException logClosed) {
@@ -77,49 +81,8 @@ final class PacedAppender extends GrpcLogAppender {
     }
   }
 
-  /// The appender's wait between two messages. Unlike Ratis' own, it keeps a signal that comes
-  /// early.
-  private final class Pause extends AwaitForSignal {
-    private final AtomicBoolean signalled = new AtomicBoolean();
-    private volatile boolean throttled;
-
-    Pause() {
-      super("appender");
-    }
-
-    /// Ratis signals each new entry, commit and reply.
-    @Override
-    public void signal() {
-      quorum.stored(PacedAppender.this, getFollower().getMatchIndex());
-      signalled.set(true);
-      if (!throttled || isUrgent()) {
-        LockSupport.unpark(thread);
-      }
-    }
-
-    @Override
-    public boolean await(long time, TimeUnit unit) throws InterruptedException {
-      long now = nanoTime.getAsLong();
-      long timeout = now + unit.toNanos(time);
-      long heartbeat = TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs());
-      long release = now + Math.min(messages.delayNanos(now), heartbeat);
-      throttled = true;
-      while (now - release < 0 && !isUrgent()) {
-        now = park(release - now);
-      }
-      throttled = false;
-      while (now - timeout < 0 && !signalled.get()) {
-        now = park(timeout - now);
-      }
-      return signalled.getAndSet(false);
-    }
-
-    private long park(long nanos) throws InterruptedException {
-      LockSupport.parkNanos(this, nanos);
-      if (Thread.interrupted()) {
-        throw new InterruptedException();
-      }
-      return nanoTime.getAsLong();
-    }
+  @Override
+  public void signalled() {
+    quorum.stored(this, getFollower().getMatchIndex());
   }
 }

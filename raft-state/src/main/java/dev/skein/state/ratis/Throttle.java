@@ -8,7 +8,7 @@ final class Throttle {
   /// The longest delay.
   static final Duration INTERVAL = Duration.ofMillis(25);
 
-  /// Runs without a delay after a quiet time; more than one command causes.
+  /// Runs that pass without delay after a quiet time. One command causes fewer.
   static final int BURST = 32;
 
   private static final long INTERVAL_NANOS = INTERVAL.toNanos();

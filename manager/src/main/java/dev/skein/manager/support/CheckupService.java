@@ -30,6 +30,7 @@ public final class CheckupService extends CheckupGrpc.CheckupImplBase {
   public void ping(Empty request, StreamObserver<Pong> caller) {
     var pong =
         Pong.newBuilder().setIndex(raft.appliedIndex()).setKnowsLeader(RaftMetrics.hasLeader(raft));
+    raft.lastEntry().ifPresent(last -> pong.setTerm(last.term()).setIndex(last.index()));
     if (raft.isLeader()) {
       var peers = raft.peers();
       var heard = peers.stream().filter(peer -> Boolean.TRUE.equals(peer.reachable())).count();

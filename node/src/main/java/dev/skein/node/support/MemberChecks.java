@@ -14,6 +14,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /// Judges a node's place in its swarm. Pure.
 final class MemberChecks {
@@ -124,7 +125,7 @@ final class MemberChecks {
 
   /// @param probes one for each manager
   static Finding quorum(List<ManagerProbe> probes) {
-    var answers = new ArrayList<String>();
+    var answers = new ArrayList<Survivor>();
     var led = false;
     for (var probe : probes) {
       var pong = probe.pong();
@@ -133,7 +134,7 @@ final class MemberChecks {
           return margin(pong.getMembers(), pong.getMembersHeard());
         }
         led |= pong.getKnowsLeader();
-        answers.add(probe.address() + " at index " + pong.getIndex());
+        answers.add(new Survivor(probe.address(), pong.getTerm(), pong.getIndex()));
       }
     }
     if (probes.stream().anyMatch(probe -> probe.pong() == null && probe.problem().isEmpty())) {
@@ -146,15 +147,37 @@ final class MemberChecks {
     var needed = probes.size() / 2 + 1;
     var seen =
         "no leader: %d of %d managers answer (%s), %d are needed. "
-            .formatted(answers.size(), probes.size(), String.join(", ", answers), needed);
+            .formatted(answers.size(), probes.size(), latestFirst(answers), needed);
     return failure(
         "quorum",
         seen
             + (answers.size() >= needed
                 ? "If this lasts, repair their Raft ports and disks."
                 : "Start, unlock or reconnect the others. Only if they are lost for good, run"
-                    + " \"skein swarm init --force-new-cluster\" on the one with the highest"
-                    + " index."));
+                    + " \"skein swarm init --force-new-cluster\" on the first one listed:"
+                    + " it has the latest changes."));
+  }
+
+  /// A manager without a leader, and the last entry of its log.
+  ///
+  /// @param term 0 if unknown
+  private record Survivor(String address, long term, long index) {
+    String text() {
+      return address + " at index " + index + (term == 0 ? "" : " of term " + term);
+    }
+  }
+
+  /// Orders logs as an election does (Raft paper, 5.4.1): a deposed leader's log may be the longest
+  /// and still lack acknowledged entries.
+  private static String latestFirst(List<Survivor> survivors) {
+    var termsKnown = survivors.stream().allMatch(survivor -> survivor.term() > 0);
+    return survivors.stream()
+        .sorted(
+            Comparator.comparingLong((Survivor survivor) -> termsKnown ? survivor.term() : 0)
+                .thenComparingLong(Survivor::index)
+                .reversed())
+        .map(Survivor::text)
+        .collect(Collectors.joining(", "));
   }
 
   private static Finding margin(int members, int heard) {

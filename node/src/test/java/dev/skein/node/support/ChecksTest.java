@@ -39,6 +39,17 @@ class ChecksTest {
   }
 
   @Test
+  void theSurvivorWithTheLatestLogIsListedFirst() {
+    var deposed = probe(Pong.newBuilder().setTerm(2).setIndex(90), 0);
+    var latest = probe(Pong.newBuilder().setTerm(3).setIndex(80), 0);
+    var older = probe(Pong.newBuilder().setIndex(85), 0);
+    assertThat(MemberChecks.quorum(List.of(deposed, latest, SILENT, SILENT, SILENT)).getDetail())
+        .contains("(m at index 80 of term 3, m at index 90 of term 2)");
+    assertThat(MemberChecks.quorum(List.of(latest, older, SILENT, SILENT, SILENT)).getDetail())
+        .contains("(m at index 85, m at index 80 of term 3)");
+  }
+
+  @Test
   void onlyAMinorityWithoutALeaderIsToldOfForcingANewCluster() {
     var alone = probe(Pong.newBuilder(), 0);
     var led = probe(Pong.newBuilder().setKnowsLeader(true), 0);

@@ -35,6 +35,7 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -231,6 +232,22 @@ public final class RaftNode implements AutoCloseable {
   /// The last index that the local machine has applied, -1 if none.
   public long appliedIndex() {
     return machine.getLastAppliedTermIndex().getIndex();
+  }
+
+  /// The last entry of this member's log, committed or not. Empty while the log is closed or
+  /// there is no entry.
+  public Optional<LogPosition> lastEntry() {
+    RaftServer.Division running = division;
+    try {
+      return Optional.ofNullable(running)
+          .map(member -> member.getRaftLog().getLastEntryTermIndex())
+          .or(
+              () ->
+                  Optional.ofNullable(machine.getLatestSnapshot()).map(SnapshotInfo::getTermIndex))
+          .map(last -> new LogPosition(last.getTerm(), last.getIndex()));
+    } catch (IllegalStateException logClosed) {
+      return Optional.empty();
+    }
   }
 
   /// The members of the current configuration.

@@ -80,6 +80,15 @@ final class RaftNodeTest {
   }
 
   @Test
+  void aMemberKnowsTheLastEntryOfItsLog() throws Exception {
+    try (TestCluster cluster = TestCluster.of(1, root)) {
+      long index = cluster.put("k", "v").index();
+      Member only = cluster.awaitLeader();
+      assertThat(only.node.lastEntry()).contains(new LogPosition(only.node.term(), index));
+    }
+  }
+
+  @Test
   void underLoadEitherFollowerMayStop() throws Exception {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       int writes = 0;

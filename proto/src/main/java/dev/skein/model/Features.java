@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// Keeps managers of different versions from reading the same log differently. A program's feature
 /// level is the number of the last [Feature] it knows; the cluster's is the lowest of its managers.
 /// Nothing newer may enter the log, and a manager that finds something newer stops instead of
-/// ignoring it.
+/// ignoring it. The manager's `Admission` refuses the requests that need a newer level.
 public final class Features {
   /// This program's level.
   public static final int PROGRAM = Feature.getDescriptor().getValues().getLast().getNumber();
@@ -52,31 +52,45 @@ public final class Features {
       // Every write is checked. Its bytes hold only the fields that are set, and reflection is
       // slow.
       var in = CodedInputStream.newInstance(message.toByteArray());
-      return beyond(level, message.getDescriptorForType(), in, "");
+      var newer = beyond(level, message.getDescriptorForType(), in);
+      return newer == null ? null : newer.text(message.getDescriptorForType());
     } catch (IOException malformed) {
       throw new UncheckedIOException(malformed);
     }
   }
 
-  private static @Nullable String beyond(
-      int level, Descriptor type, CodedInputStream in, String path) throws IOException {
+  /// Something newer. Its path is built on the way out, so a message without any costs no text.
+  ///
+  /// @param part for example `field 12 of `; empty if the path names the newer field itself
+  private record Newer(String part, String path) {
+    Newer below(FieldDescriptor field) {
+      return new Newer(part, path.isEmpty() ? field.getName() : field.getName() + "." + path);
+    }
+
+    String text(Descriptor root) {
+      return part + (path.isEmpty() ? root.getName() : path);
+    }
+  }
+
+  private static @Nullable Newer beyond(int level, Descriptor type, CodedInputStream in)
+      throws IOException {
     for (var tag = in.readTag(); tag != 0; tag = in.readTag()) {
       var number = WireFormat.getTagFieldNumber(tag);
       var field = type.findFieldByNumber(number);
       if (field == null || WireFormat.getTagWireType(tag) != wireType(field)) {
         // Older programs wrote the fields that are reserved now.
         if (!type.isReservedNumber(number)) {
-          return "field %d of %s".formatted(number, path.isEmpty() ? type.getName() : path);
+          return new Newer("field " + number + " of ", "");
         }
         in.skipField(tag);
       } else if (level < PROGRAM && needs(field) > level) {
-        return name(path, field);
+        return new Newer("", field.getName());
       } else if (!canGrow(field)) {
         in.skipField(tag);
       } else {
-        var newer = within(level, field, in, name(path, field));
+        var newer = within(level, field, in);
         if (newer != null) {
-          return newer;
+          return newer.below(field);
         }
       }
     }
@@ -84,28 +98,27 @@ public final class Features {
   }
 
   /// Reads a message, an enum's value or a list of values.
-  private static @Nullable String within(
-      int level, FieldDescriptor field, CodedInputStream in, String name) throws IOException {
+  private static @Nullable Newer within(int level, FieldDescriptor field, CodedInputStream in)
+      throws IOException {
     if (wireType(field) == WireFormat.WIRETYPE_VARINT) {
-      return newerValue(level, field, in.readEnum(), name);
+      return newerValue(level, field, in.readEnum());
     }
     var outer = in.pushLimit(in.readRawVarint32());
-    String newer = null;
+    Newer newer = null;
     while (newer == null && !in.isAtEnd()) {
       newer =
           field.isPacked()
-              ? newerValue(level, field, in.readEnum(), name)
-              : beyond(level, field.getMessageType(), in, name);
+              ? newerValue(level, field, in.readEnum())
+              : beyond(level, field.getMessageType(), in);
     }
     in.popLimit(outer);
     return newer;
   }
 
-  private static @Nullable String newerValue(
-      int level, FieldDescriptor field, int number, String name) {
+  private static @Nullable Newer newerValue(int level, FieldDescriptor field, int number) {
     var value = field.getEnumType().findValueByNumber(number);
     return value == null || (level < PROGRAM && needs(value) > level)
-        ? "value %d of %s".formatted(number, name)
+        ? new Newer("value " + number + " of ", "")
         : null;
   }
 
@@ -113,10 +126,6 @@ public final class Features {
     return field.isPacked()
         ? WireFormat.WIRETYPE_LENGTH_DELIMITED
         : field.getLiteType().getWireType();
-  }
-
-  private static String name(String path, FieldDescriptor field) {
-    return path.isEmpty() ? field.getName() : path + "." + field.getName();
   }
 
   private static boolean canGrow(FieldDescriptor field) {

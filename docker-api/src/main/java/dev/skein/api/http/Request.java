@@ -12,8 +12,6 @@ import com.google.gson.stream.JsonToken;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.StringReader;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -91,11 +89,10 @@ public record Request(
   }
 
   private String text() {
-    try {
-      return StandardCharsets.UTF_8.newDecoder().decode(body.asReadOnlyByteBuffer()).toString();
-    } catch (CharacterCodingException e) {
+    if (!body.isValidUtf8()) {
       throw badRequest("invalid JSON: the body is not UTF-8");
     }
+    return body.toStringUtf8();
   }
 
   /// Keeps only the position from the parser's message, which is meant for programmers.

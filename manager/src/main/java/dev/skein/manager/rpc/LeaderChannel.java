@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
+import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -140,7 +141,17 @@ public final class LeaderChannel extends Channel {
       if (method.isSafe() && options.getDeadline() != null) {
         movable.add(this);
       }
-      inBackground(this::tryOnce);
+      try {
+        var leader = route.now();
+        if (leader != null) {
+          // Nothing to wait for, so no other thread. Like a retry, it ignores the caller's context.
+          Context.ROOT.run(() -> send(leader));
+        } else {
+          inBackground(this::tryOnce);
+        }
+      } catch (IllegalStateException closing) {
+        stopped(closing);
+      }
     }
 
     /// Runs a step of the call, or ends the call if the manager is closing: the executor may then
@@ -200,6 +211,10 @@ public final class LeaderChannel extends Channel {
             new Metadata());
         return;
       }
+      send(leader);
+    }
+
+    private void send(Channel leader) {
       var sent = new Metadata();
       sent.merge(requireNonNull(headers));
       var call = leader.newCall(method, options);

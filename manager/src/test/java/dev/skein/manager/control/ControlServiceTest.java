@@ -51,6 +51,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -227,6 +228,22 @@ class ControlServiceTest {
     assertThat(handOvers).hasValue(0);
     assertThat(get(ObjectKind.OBJECT_KIND_SERVICE, id).hasService()).isTrue();
     assertThat(handOvers).hasPositiveValue();
+  }
+
+  @Test
+  void aChangeThatWaitedPastItsDeadlineIsNotBegun() throws Exception {
+    var admission = new Admission(SpecLimits.DEFAULT, () -> PEERS, new SecureRandom());
+    var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
+    var request = CreateServiceRequest.newBuilder().setSpec(Specs.web()).build();
+    // An expired deadline schedules nothing on the pool.
+    try (var late =
+        Context.ROOT.withDeadlineAfter(-1, TimeUnit.SECONDS, ForkJoinPool.commonPool())) {
+      var done = late.call(() -> mutations.submit(new Mutation.CreateService(request, "s1", NOW)));
+      assertThat(done.handle((_, failure) -> failure).get())
+          .isInstanceOfSatisfying(
+              StoreException.UnavailableException.class, e -> assertThat(e.begun()).isFalse());
+    }
+    assertThat(store.state().serviceByName("web")).isNull();
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.auth.Caller;
 import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.ca.CertificateRequest;
 import dev.skein.manager.ca.JoinToken;
@@ -10,11 +11,17 @@ import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
 import io.grpc.Channel;
 import io.grpc.ChannelCredentials;
+import io.grpc.ClientInterceptors;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.Server;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -24,6 +31,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLSocket;
@@ -40,6 +48,7 @@ class NodeTlsTest {
   private final TestAuthority authority = new TestAuthority("c1", NOW);
   private final NodeTls serverTls = new NodeTls(authority.manager("m1"), this::now);
   private final List<ManagedChannel> channels = new ArrayList<>();
+  private final List<Boolean> fromManager = new CopyOnWriteArrayList<>();
   private volatile Instant now = NOW;
   private Server server;
 
@@ -52,15 +61,24 @@ class NodeTlsTest {
     server = serve(serverTls, this::now);
   }
 
-  private static Server serve(NodeTls tls, InstantSource clock) throws IOException {
+  private Server serve(NodeTls tls, InstantSource clock) throws IOException {
+    var callers =
+        CallerInterceptor.forRemoteCalls(
+            (id, certified) -> id.equals("removed") ? NodeRole.NODE_ROLE_UNSPECIFIED : certified,
+            clock);
     return NettyServerBuilder.forAddress(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), tls.serverCredentials())
         .addService(new Echo())
+        .intercept(callers)
         .intercept(
-            CallerInterceptor.forRemoteCalls(
-                (id, certified) ->
-                    id.equals("removed") ? NodeRole.NODE_ROLE_UNSPECIFIED : certified,
-                clock))
+            new ServerInterceptor() {
+              @Override
+              public <Q, R> ServerCall.Listener<Q> interceptCall(
+                  ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+                fromManager.add(callers.isFromManager(call, headers));
+                return next.startCall(call, headers);
+              }
+            })
         .build()
         .start();
   }
@@ -75,6 +93,24 @@ class NodeTlsTest {
   void aMemberIsKnownByItsCertificate() {
     assertThat(callAs(authority.worker("w1"))).isEqualTo("w1 NODE_ROLE_WORKER");
     assertThat(callAs(authority.manager("m2"))).isEqualTo("m2 NODE_ROLE_MANAGER");
+  }
+
+  @Test
+  void onlyAManagersOwnCallsMayRunOnTheNetworkThread() {
+    var expiring =
+        channelTo(server, new NodeTls(authority.manager("m2"), () -> NOW).channelCredentials());
+    var forwarding =
+        MetadataUtils.newAttachHeadersInterceptor(
+            CallerInterceptor.onBehalfOf(new Caller("w1", NodeRole.NODE_ROLE_WORKER, null)));
+    call(expiring);
+    call(ClientInterceptors.intercept(expiring, forwarding));
+    callAs(authority.worker("w1"));
+    assertThatThrownBy(() -> callAs(authority.manager("removed")))
+        .hasMessageContaining("not a member");
+    now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
+    assertThatThrownBy(() -> call(expiring)).hasMessageContaining("can only be renewed");
+
+    assertThat(fromManager).containsExactly(true, false, false, false, false);
   }
 
   @Test

@@ -251,7 +251,7 @@ final class LocalManager {
   void retire() throws IOException {
     stop();
     if (group.isSuperseded()) {
-      Survivors.setAside(files, random);
+      SurvivingNodes.setAside(files, random);
     }
     // Record first: a manager without its state would not start again.
     record.change(changed -> changed.clearRaftId().setRole(NodeRole.NODE_ROLE_WORKER));

@@ -304,7 +304,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
             throw new ApiException(503, isLocked() ? LOCKED : "This node is not part of a swarm");
           }
           try {
-            Survivors.rejoin(files, manager, this::deactivate, random);
+            SurvivingNodes.rejoin(files, manager, this::deactivate, random);
           } finally {
             if (member == null) {
               resume();

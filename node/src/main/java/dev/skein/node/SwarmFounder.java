@@ -111,7 +111,7 @@ final class SwarmFounder {
     var cluster = RestoredState.cluster(backup, request, now, random);
     var identity = firstIdentity(cluster, now);
     if (!request.getDropNodes()) {
-      Survivors.requireNoManager(backup.info().getManagersList(), identity);
+      SurvivingNodes.requireNoManager(backup.info().getManagersList(), identity);
     }
     var record = firstRecord(cluster, identity, addresses, dataAddress);
     var state =

@@ -5,11 +5,11 @@ import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.overlay.wiring.Doctor;
 import dev.skein.overlay.wiring.Fabric;
+import dev.skein.overlay.wiring.KernelSupport;
+import dev.skein.overlay.wiring.NetworkDoctor;
 import dev.skein.overlay.wiring.PeerWatch;
 import dev.skein.overlay.wiring.Sandbox;
-import dev.skein.overlay.wiring.Support;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Network;
@@ -50,7 +50,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final Underlay node;
   private final HostTaskNetwork hostPorts;
   private final LongSupplier nanoTime;
-  private final Support support;
+  private final KernelSupport support;
   private final Fabric fabric;
   private final PeerWatch watch;
   private final Thread keeper;
@@ -79,7 +79,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.node = node;
     this.hostPorts = hostPorts;
     this.nanoTime = nanoTime;
-    support = Support.of(node, wireGuard);
+    support = KernelSupport.of(node, wireGuard);
     fabric = new Fabric(node, support.wireGuard(), () -> served);
     watch = new PeerWatch(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
@@ -137,7 +137,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   /// Checks this node and the way to the other nodes of its networks. Blocks for some seconds.
   public Diagnosis diagnose() {
-    return new Doctor(node, table).examine(support, fabric);
+    return new NetworkDoctor(node, table).examine(support, fabric);
   }
 
   @Override

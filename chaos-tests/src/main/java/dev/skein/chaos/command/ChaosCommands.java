@@ -38,7 +38,8 @@ public final class ChaosCommands implements CommandProvider {
     return new Group(
         "Inject faults into a cluster and check its guarantees.",
         List.of(
-            new Entry("doctor", "Show what this machine and the cluster allow", Doctor::leaf),
+            new Entry(
+                "doctor", "Show what this machine and the cluster allow", DoctorCommand::leaf),
             new Entry("list", "List the faults", FaultListing::leaf),
             new Entry("explain", "Explain a fault", ChaosCommands::explain),
             new Entry("lint", "Check the file of an experiment", RunCommands::lint),

@@ -350,7 +350,7 @@ final class SimulatedWorker {
               chance.millis(1, 2_000),
               () -> {
                 if (life == agentLife) {
-                  on(new AgentEvent.MeshLetGo(endpoint.getTaskId()));
+                  on(new AgentEvent.EndpointDrained(endpoint.getTaskId()));
                 }
               });
         }
@@ -414,7 +414,7 @@ final class SimulatedWorker {
             return;
           }
           if (task.isUnwanted()) {
-            on(new AgentEvent.OfTask(taskId, new TaskEvent.Spared()));
+            on(new AgentEvent.OfTask(taskId, new TaskEvent.Skipped()));
           } else if (chance.in(25)) {
             on(new AgentEvent.OfTask(taskId, new TaskEvent.PrepareFailed("the registry is gone")));
           } else {

@@ -44,10 +44,10 @@ public sealed interface Endpoint {
   /// @param root whether the user is root, who owns the host's daemon
   /// @throws IllegalArgumentException if the endpoint is malformed; the message names it
   static Endpoint of(@Nullable String flag, Map<String, String> environment, boolean root) {
-    if (given(flag, environment) == null && !LocalCluster.hasNode(environment, root)) {
+    if (given(flag, environment) == null && !DevClusterFinder.hasNode(environment, root)) {
       Path own = socket(environment, root);
-      if (own == null || !Files.exists(own) || LocalCluster.isAbandoned(own)) {
-        Unix local = LocalCluster.manager(environment);
+      if (own == null || !Files.exists(own) || DevClusterFinder.isAbandoned(own)) {
+        Unix local = DevClusterFinder.manager(environment);
         if (local != null) {
           return local;
         }

@@ -1,8 +1,8 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.LocalCluster;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Human;
 import dev.skein.model.support.DaemonLog;
@@ -56,7 +56,7 @@ final class AbsentDaemon {
       // The places of the package and of `skein dev`.
       File data =
           (socket.equals(SERVICE_SOCKET)
-                  ? LocalCluster.dataRoot("", true)
+                  ? DevClusterFinder.dataRoot("", true)
                   : socket.resolveSibling("data"))
               .toFile();
       if (data.getTotalSpace() > 0 && data.getUsableSpace() < FREE_BYTES_MIN) {

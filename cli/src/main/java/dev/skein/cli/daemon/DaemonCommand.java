@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.api.ApiConfig;
 import dev.skein.cli.ExitCode;
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.Endpoint;
-import dev.skein.cli.client.LocalCluster;
 import dev.skein.cli.command.Arguments;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.CommandContext;
@@ -200,7 +200,7 @@ public final class DaemonCommand implements CommandProvider {
     if (home.isEmpty() && !context.root()) {
       throw new UsageException("HOME is not set; say where state is kept with --data-root");
     }
-    return LocalCluster.dataRoot(home, context.root());
+    return DevClusterFinder.dataRoot(home, context.root());
   }
 
   private static ApiConfig.@Nullable Tls apiTls(Arguments arguments) throws IOException {

@@ -3,8 +3,8 @@ package dev.skein.cli.dev;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.LocalCluster;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.FailureException;
@@ -60,7 +60,7 @@ public final class DevCluster {
   /// The local cluster that a user's commands address.
   public static DevCluster of(CommandContext context) {
     return new DevCluster(
-        LocalCluster.root(context.environment()),
+        DevClusterFinder.root(context.environment()),
         context.environment().get("SKEIN_LAUNCHER"),
         context::nanoTime,
         context.interrupts());

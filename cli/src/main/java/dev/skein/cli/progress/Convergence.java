@@ -72,7 +72,7 @@ final class Convergence {
   /// @param slots in order
   /// @param stableInNanos remaining time for which it must stay as wanted; negative if it isn't
   /// @param outcome null while it continues
-  record Look(
+  record Progress(
       List<String> overall,
       int running,
       int wanted,
@@ -81,8 +81,8 @@ final class Convergence {
       long stableInNanos,
       @Nullable Outcome outcome) {
 
-    Look with(@Nullable Outcome end) {
-      return new Look(overall, running, wanted, rollback, slots, stableInNanos, end);
+    Progress with(@Nullable Outcome end) {
+      return new Progress(overall, running, wanted, rollback, slots, stableInNanos, end);
     }
 
     /// Whether there may be nothing left to wait for although tasks are missing: each task that
@@ -112,7 +112,7 @@ final class Convergence {
   /// @param down ids of the nodes that are down
   /// @param explanation the daemon's explanation of a global service; else null
   /// @param nowNanos monotonic time
-  Look look(
+  Progress progress(
       JsonObject service,
       Iterable<JsonElement> tasks,
       Set<String> down,
@@ -150,11 +150,11 @@ final class Convergence {
                 + wanted
                 + " tasks");
     if (end != null) {
-      return new Look(overall, running, wanted, rollback, slots, -1, end);
+      return new Progress(overall, running, wanted, rollback, slots, -1, end);
     }
     if (running != wanted || (global && wanted == 0)) {
       asWanted = false;
-      return new Look(overall, running, wanted, rollback, slots, -1, null);
+      return new Progress(overall, running, wanted, rollback, slots, -1, null);
     }
     if (!asWanted) {
       asWanted = true;
@@ -165,7 +165,7 @@ final class Convergence {
     // All tasks may run before the rollback is marked complete.
     boolean over = left <= 0 && !updateState(service).equals("rollback_started");
     Outcome outcome = over ? new Outcome(rolledBack(service)) : null;
-    return new Look(overall, running, wanted, rollback, slots, Math.max(0, left), outcome);
+    return new Progress(overall, running, wanted, rollback, slots, Math.max(0, left), outcome);
   }
 
   /// How long the service must stay as wanted, in nanoseconds.
@@ -183,15 +183,15 @@ final class Convergence {
   /// still change.
   ///
   /// @param explanation the daemon's explanation of the service
-  static @Nullable Outcome settled(Look look, JsonObject explanation) {
+  static @Nullable Outcome settled(Progress progress, JsonObject explanation) {
     if (!Json.flag(explanation, "Settled") || Json.flag(explanation, "AsDesired")) {
       return null;
     }
     String failure = reason(explanation, false);
-    if (look.wanted() == 0) {
+    if (progress.wanted() == 0) {
       return new Outcome(null, "no node may run it now: " + failure);
     }
-    String count = look.wanted() - look.running() + " out of " + look.wanted();
+    String count = progress.wanted() - progress.running() + " out of " + progress.wanted();
     return failure.isEmpty()
         ? new Outcome(null, count + " tasks have completed: " + reason(explanation, true))
         : new Outcome("service failed: " + count + " tasks ended for good: " + failure);

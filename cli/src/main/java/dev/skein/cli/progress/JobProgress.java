@@ -3,8 +3,8 @@ package dev.skein.cli.progress;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.progress.Convergence.Look;
 import dev.skein.cli.progress.Convergence.Outcome;
+import dev.skein.cli.progress.Convergence.Progress;
 import dev.skein.cli.progress.Convergence.Slot;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +33,7 @@ final class JobProgress {
   /// @param tasks its tasks
   /// @param down ids of the nodes that are down
   /// @param explanation the daemon's explanation of the job
-  static Look look(
+  static Progress progress(
       long runBefore,
       JsonObject service,
       Iterable<JsonElement> tasks,
@@ -75,11 +75,11 @@ final class JobProgress {
               ? new Outcome(null, "job complete: the schedule has begun the next run")
               : new Outcome("the schedule has begun the next run before this one was seen to end");
     }
-    return new Look(overall, slots.size(), total, false, slots, -1, outcome);
+    return new Progress(overall, slots.size(), total, false, slots, -1, outcome);
   }
 
-  private static Look nothingToWaitFor(String note) {
-    return new Look(List.of(), 0, 0, false, List.of(), -1, new Outcome(null, note));
+  private static Progress nothingToWaitFor(String note) {
+    return new Progress(List.of(), 0, 0, false, List.of(), -1, new Outcome(null, note));
   }
 
   private static Outcome outcome(int completed, int total, String reason) {

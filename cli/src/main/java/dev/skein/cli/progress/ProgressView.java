@@ -1,7 +1,7 @@
 package dev.skein.cli.progress;
 
 import dev.skein.cli.format.Human;
-import dev.skein.cli.progress.Convergence.Look;
+import dev.skein.cli.progress.Convergence.Progress;
 import dev.skein.cli.progress.Convergence.Slot;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -31,8 +31,8 @@ final class ProgressView {
     this.columns = columns;
   }
 
-  void show(Look look, String verify) {
-    List<String> lines = lines(look, terminal);
+  void show(Progress progress, String verify) {
+    List<String> lines = lines(progress, terminal);
     if (!verify.isEmpty()) {
       lines.add("verify: " + verify);
     }
@@ -63,11 +63,11 @@ final class ProgressView {
     out.print(text);
   }
 
-  static List<String> lines(Look look, boolean bars) {
-    List<String> lines = new ArrayList<>(look.overall());
-    int count = look.slots().size();
+  static List<String> lines(Progress progress, boolean bars) {
+    List<String> lines = new ArrayList<>(progress.overall());
+    int count = progress.slots().size();
     for (int i = 0; i < count; i++) {
-      Slot slot = look.slots().get(i);
+      Slot slot = progress.slots().get(i);
       boolean troubled = !slot.problem().isEmpty() && !slot.running();
       if (bars ? count > SLOT_LINES_MAX : !troubled || i >= SLOT_LINES_MAX) {
         continue;

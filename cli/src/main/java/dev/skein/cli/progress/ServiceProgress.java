@@ -10,8 +10,8 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.progress.Convergence.Look;
 import dev.skein.cli.progress.Convergence.Outcome;
+import dev.skein.cli.progress.Convergence.Progress;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -83,9 +83,9 @@ public final class ServiceProgress {
     long answeredAt = context.nanoTime();
     for (int round = 0; ; round++) {
       long begun = context.nanoTime();
-      Look look;
+      Progress progress;
       try {
-        look = look(context, client, convergence, serviceId, runBefore);
+        progress = progress(context, client, convergence, serviceId, runBefore);
         answeredAt = context.nanoTime();
       } catch (ApiException | UnreachableException e) {
         // The managers are electing a leader, or the daemon restarts: the service's tasks continue.
@@ -98,8 +98,8 @@ public final class ServiceProgress {
         }
         continue;
       }
-      Outcome outcome = look.outcome();
-      view.show(look, verification(look, serviceId));
+      Outcome outcome = progress.outcome();
+      view.show(progress, verification(progress, serviceId));
       if (outcome != null) {
         String failure = outcome.failure();
         if (failure == null) {
@@ -112,9 +112,9 @@ public final class ServiceProgress {
       long waitMs = round < WAITS_MS.length ? WAITS_MS[round] : WAIT_MS;
       // Listing 100,000 tasks takes seconds: pause for as long, to spare the daemon.
       long waitNanos = Math.max(waitMs * MS_NANOS, context.nanoTime() - begun);
-      if (look.stableInNanos() >= 0) {
+      if (progress.stableInNanos() >= 0) {
         // Look again as soon as the monitoring period is over.
-        waitNanos = Math.min(WAIT_MS * MS_NANOS, Math.max(MS_NANOS, look.stableInNanos()));
+        waitNanos = Math.min(WAIT_MS * MS_NANOS, Math.max(MS_NANOS, progress.stableInNanos()));
       }
       if (context.interrupts().await(waitNanos)) {
         return inBackground(context, serviceId);
@@ -130,7 +130,7 @@ public final class ServiceProgress {
 
   /// Asks the managers for an explanation of every global service and job. For a replicated
   /// service, which may have 100,000 tasks, it does so only if the service may have settled.
-  private static Look look(
+  private static Progress progress(
       CommandContext context,
       EngineClient client,
       Convergence convergence,
@@ -145,31 +145,32 @@ public final class ServiceProgress {
         isJob || Convergence.isGlobal(service) ? explain(client, serviceId) : null;
     if (explanation != null && !explanation.has("WantedTasks")) {
       Outcome unknown = new Outcome(null, "The leader runs an older program: see its tasks");
-      return new Look(List.of(), 0, 0, false, List.of(), -1, unknown);
+      return new Progress(List.of(), 0, 0, false, List.of(), -1, unknown);
     }
     if (isJob && explanation != null) {
-      return JobProgress.look(runBefore, service, tasks, down, explanation);
+      return JobProgress.progress(runBefore, service, tasks, down, explanation);
     }
-    Look look = convergence.look(service, tasks, down, explanation, context.nanoTime());
-    if (!look.mayBeSettled()) {
-      return look;
+    Progress progress = convergence.progress(service, tasks, down, explanation, context.nanoTime());
+    if (!progress.mayBeSettled()) {
+      return progress;
     }
-    return look.with(
-        Convergence.settled(look, explanation == null ? explain(client, serviceId) : explanation));
+    return progress.with(
+        Convergence.settled(
+            progress, explanation == null ? explain(client, serviceId) : explanation));
   }
 
-  private static String verification(Look look, String serviceId) {
-    Outcome outcome = look.outcome();
+  private static String verification(Progress progress, String serviceId) {
+    Outcome outcome = progress.outcome();
     if (outcome != null) {
       if (!outcome.note().isEmpty()) {
         return outcome.note();
       }
       return outcome.failure() == null ? "Service " + serviceId + " converged" : "";
     }
-    if (look.stableInNanos() < 0) {
+    if (progress.stableInNanos() < 0) {
       return "";
     }
-    long seconds = (look.stableInNanos() + SECOND_NANOS - 1) / SECOND_NANOS;
+    long seconds = (progress.stableInNanos() + SECOND_NANOS - 1) / SECOND_NANOS;
     return "Waiting "
         + seconds
         + (seconds == 1 ? " second" : " seconds")

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.progress.Convergence.Look;
 import dev.skein.cli.progress.Convergence.Outcome;
+import dev.skein.cli.progress.Convergence.Progress;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -19,21 +19,21 @@ class ConvergenceTest {
   @Test
   void aServiceHasConvergedOnceItsTasksRanForTheMonitorPeriod() {
     JsonObject service = service(2, "");
-    assertThat(look(service, 0, running(1)).outcome()).isNull();
-    Look whole = look(service, SECOND, running(1), running(2));
+    assertThat(progress(service, 0, running(1)).outcome()).isNull();
+    Progress whole = progress(service, SECOND, running(1), running(2));
     assertThat(whole.stableInNanos()).isEqualTo(5 * SECOND);
     assertThat(whole.outcome()).isNull();
-    Look later = look(service, 6 * SECOND, running(1), running(2));
+    Progress later = progress(service, 6 * SECOND, running(1), running(2));
     assertThat(later.outcome()).isEqualTo(new Outcome(null));
   }
 
   @Test
   void aTaskThatFailsMeanwhileStartsThePeriodAnew() {
     JsonObject service = service(1, "");
-    look(service, 0, running(1));
-    assertThat(look(service, SECOND, task(1, "starting", "running", "")).stableInNanos())
+    progress(service, 0, running(1));
+    assertThat(progress(service, SECOND, task(1, "starting", "running", "")).stableInNanos())
         .isNegative();
-    assertThat(look(service, 5 * SECOND, running(1)).stableInNanos()).isEqualTo(5 * SECOND);
+    assertThat(progress(service, 5 * SECOND, running(1)).stableInNanos()).isEqualTo(5 * SECOND);
   }
 
   @Test
@@ -50,15 +50,15 @@ class ConvergenceTest {
 
   @Test
   void aSlotShowsWhyItsTaskCannotBePlacedOrKeepsFailing() {
-    Look look =
-        look(
+    Progress progress =
+        progress(
             service(2, ""),
             0,
             task(1, "pending", "running", "no suitable node (2 nodes not available)"),
             task(2, "ready", "ready", ""),
             task(2, "failed", "shutdown", "task: non-zero exit (1)"));
-    assertThat(look.running()).isZero();
-    assertThat(ProgressView.lines(look, false))
+    assertThat(progress.running()).isZero();
+    assertThat(ProgressView.lines(progress, false))
         .containsExactly(
             "overall progress: 0 out of 2 tasks",
             "1/2: no suitable node (2 nodes not available)",
@@ -68,14 +68,14 @@ class ConvergenceTest {
   @Test
   void aTaskOnANodeThatIsDownDoesNotCount() {
     JsonArray tasks = array(running(1));
-    Look look = convergence.look(service(1, ""), tasks, Set.of("n1"), null, 0);
-    assertThat(look.running()).isZero();
-    assertThat(look.slots().getFirst().problem()).isEqualTo("its node is down");
+    Progress progress = convergence.progress(service(1, ""), tasks, Set.of("n1"), null, 0);
+    assertThat(progress.running()).isZero();
+    assertThat(progress.slots().getFirst().problem()).isEqualTo("its node is down");
   }
 
   @Test
   void aServiceScaledToNothingHasConvergedAtOnce() {
-    assertThat(look(service(0, ""), 0).outcome()).isEqualTo(new Outcome(null));
+    assertThat(progress(service(0, ""), 0).outcome()).isEqualTo(new Outcome(null));
   }
 
   @Test
@@ -86,17 +86,17 @@ class ConvergenceTest {
     JsonArray tasks = new JsonArray();
     JsonObject two = counts(2, 0, false);
     // Right after it is created, or an update of it begins, no task is up to date.
-    assertThat(convergence.look(service, tasks, Set.of(), two, 0).outcome()).isNull();
+    assertThat(convergence.progress(service, tasks, Set.of(), two, 0).outcome()).isNull();
     tasks.add(running(0));
-    Look half = convergence.look(service, tasks, Set.of(), two, 9 * SECOND);
+    Progress half = convergence.progress(service, tasks, Set.of(), two, 9 * SECOND);
     assertThat(half.outcome()).isNull();
     assertThat(half.stableInNanos()).isNegative();
     JsonObject other = running(0);
     other.addProperty("NodeID", "n2");
     tasks.add(other);
-    assertThat(convergence.look(service, tasks, Set.of(), two, 10 * SECOND).stableInNanos())
+    assertThat(convergence.progress(service, tasks, Set.of(), two, 10 * SECOND).stableInNanos())
         .isEqualTo(SECOND);
-    assertThat(convergence.look(service, tasks, Set.of(), two, 11 * SECOND).outcome())
+    assertThat(convergence.progress(service, tasks, Set.of(), two, 11 * SECOND).outcome())
         .isEqualTo(new Outcome(null));
   }
 
@@ -108,12 +108,12 @@ class ConvergenceTest {
     JsonObject waiting = task(0, "pending", "running", "no suitable node");
     waiting.addProperty("NodeID", "");
     tasks.add(waiting);
-    Look look = convergence.look(service, tasks, Set.of(), counts(0, 0, false), 0);
-    assertThat(ProgressView.lines(look, true))
+    Progress progress = convergence.progress(service, tasks, Set.of(), counts(0, 0, false), 0);
+    assertThat(ProgressView.lines(progress, true))
         .containsExactly("overall progress: 0 out of 0 tasks");
-    assertThat(look.mayBeSettled()).isTrue();
-    assertThat(Convergence.settled(look, explanation(false, "pending"))).isNull();
-    assertThat(Convergence.settled(look, explanation(true, "pending")))
+    assertThat(progress.mayBeSettled()).isTrue();
+    assertThat(Convergence.settled(progress, explanation(false, "pending"))).isNull();
+    assertThat(Convergence.settled(progress, explanation(true, "pending")))
         .isEqualTo(new Outcome(null, "no node may run it now: why"));
   }
 
@@ -126,28 +126,28 @@ class ConvergenceTest {
 
   @Test
   void anUpdateThatPausesOrComesBackHasFailed() {
-    assertThat(look(status("paused"), 0).outcome())
+    assertThat(progress(status("paused"), 0).outcome())
         .isEqualTo(new Outcome("service update paused: why"));
-    assertThat(look(status("rollback_paused"), 0).outcome())
+    assertThat(progress(status("rollback_paused"), 0).outcome())
         .isEqualTo(new Outcome("service rollback paused: why"));
-    assertThat(look(status("rollback_started"), 0).rollback()).isTrue();
-    look(status("rollback_completed"), 0, running(1));
-    assertThat(look(status("rollback_completed"), 5 * SECOND, running(1)).outcome())
+    assertThat(progress(status("rollback_started"), 0).rollback()).isTrue();
+    progress(status("rollback_completed"), 0, running(1));
+    assertThat(progress(status("rollback_completed"), 5 * SECOND, running(1)).outcome())
         .isEqualTo(new Outcome("service rolled back: why"));
   }
 
   @Test
   void aRollbackWhoseTasksAllRunIsNotOverBeforeItIsNotedAsComplete() {
     JsonObject running = running(1);
-    look(status("rollback_started"), 0, running);
-    assertThat(look(status("rollback_started"), 9 * SECOND, running).outcome()).isNull();
-    assertThat(look(status("rollback_completed"), 9 * SECOND, running).outcome())
+    progress(status("rollback_started"), 0, running);
+    assertThat(progress(status("rollback_started"), 9 * SECOND, running).outcome()).isNull();
+    assertThat(progress(status("rollback_completed"), 9 * SECOND, running).outcome())
         .isEqualTo(new Outcome("service rolled back: why"));
   }
 
   @Test
   void anUpdateThatWaitsAfterItsCanariesIsASuccessThatSaysSo() {
-    assertThat(look(status("canary"), 0).outcome()).isEqualTo(new Outcome(null, "why"));
+    assertThat(progress(status("canary"), 0).outcome()).isEqualTo(new Outcome(null, "why"));
   }
 
   private static JsonObject job(int total, int concurrent) {
@@ -165,13 +165,13 @@ class ConvergenceTest {
     return task;
   }
 
-  private static Look lookAt(JsonObject job, JsonObject explanation, JsonObject... tasks) {
+  private static Progress lookAt(JsonObject job, JsonObject explanation, JsonObject... tasks) {
     return lookAt(1, job, explanation, tasks);
   }
 
-  private static Look lookAt(
+  private static Progress lookAt(
       long runBefore, JsonObject job, JsonObject explanation, JsonObject... tasks) {
-    return JobProgress.look(runBefore, job, array(tasks), Set.of(), explanation);
+    return JobProgress.progress(runBefore, job, array(tasks), Set.of(), explanation);
   }
 
   @Test
@@ -179,10 +179,10 @@ class ConvergenceTest {
     JsonObject[] tasks = {
       jobTask(1, 0, "running", ""), jobTask(1, 1, "complete", ""), jobTask(2, 1, "running", "")
     };
-    Look look = lookAt(job(2, 1), counts(2, 1, false), tasks);
-    assertThat(ProgressView.lines(look, false))
+    Progress progress = lookAt(job(2, 1), counts(2, 1, false), tasks);
+    assertThat(ProgressView.lines(progress, false))
         .containsExactly("job progress: 1 out of 2 complete", "active tasks: 1 out of 1 tasks");
-    assertThat(look.outcome()).isNull();
+    assertThat(progress.outcome()).isNull();
     assertThat(lookAt(job(2, 1), counts(2, 1, true)).outcome())
         .isEqualTo(new Outcome("job failed: 1 of 2 tasks did not complete: why"));
     JsonObject complete = counts(2, 2, true);
@@ -195,14 +195,15 @@ class ConvergenceTest {
 
   @Test
   void aServiceWhoseTasksHaveEndedForGoodIsNotWaitedFor() {
-    Look look = look(service(2, ""), 0, task(1, "failed", "running", ""), running(2));
-    assertThat(look.mayBeSettled()).isTrue();
-    assertThat(Convergence.settled(look, explanation(false, "failed"))).isNull();
-    assertThat(Convergence.settled(look, explanation(true, "failed")))
+    Progress progress = progress(service(2, ""), 0, task(1, "failed", "running", ""), running(2));
+    assertThat(progress.mayBeSettled()).isTrue();
+    assertThat(Convergence.settled(progress, explanation(false, "failed"))).isNull();
+    assertThat(Convergence.settled(progress, explanation(true, "failed")))
         .isEqualTo(new Outcome("service failed: 1 out of 2 tasks ended for good: why"));
-    assertThat(Convergence.settled(look, explanation(true, "complete")))
+    assertThat(Convergence.settled(progress, explanation(true, "complete")))
         .isEqualTo(new Outcome(null, "1 out of 2 tasks have completed: why"));
-    assertThat(look(service(2, ""), 0, task(1, "failed", "running", "")).mayBeSettled()).isFalse();
+    assertThat(progress(service(2, ""), 0, task(1, "failed", "running", "")).mayBeSettled())
+        .isFalse();
   }
 
   private static JsonObject explanation(boolean settled, String state) {
@@ -220,23 +221,25 @@ class ConvergenceTest {
   void aRollbackThatWasAskedForIsASuccess() {
     Convergence asked = new Convergence(true);
     JsonArray tasks = array(running(1));
-    asked.look(status("rollback_completed"), tasks, Set.of(), null, 0);
+    asked.progress(status("rollback_completed"), tasks, Set.of(), null, 0);
     assertThat(
-            asked.look(status("rollback_completed"), tasks, Set.of(), null, 5 * SECOND).outcome())
+            asked
+                .progress(status("rollback_completed"), tasks, Set.of(), null, 5 * SECOND)
+                .outcome())
         .isEqualTo(new Outcome(null));
   }
 
   @Test
   void manySlotsAreShownByTheirNumberOnly() {
-    Look few = look(service(20, ""), 0);
+    Progress few = progress(service(20, ""), 0);
     assertThat(ProgressView.lines(few, true)).hasSize(21);
-    Look many = look(service(21, ""), 0);
+    Progress many = progress(service(21, ""), 0);
     assertThat(ProgressView.lines(many, true))
         .containsExactly("overall progress: 0 out of 21 tasks");
   }
 
-  private Look look(JsonObject service, long now, JsonObject... tasks) {
-    return convergence.look(service, array(tasks), Set.of(), null, now);
+  private Progress progress(JsonObject service, long now, JsonObject... tasks) {
+    return convergence.progress(service, array(tasks), Set.of(), null, now);
   }
 
   private static JsonObject service(int replicas, String runtime) {

@@ -77,7 +77,7 @@ public final class HttpServer implements AutoCloseable {
       new MultiThreadIoEventLoopGroup(
           1,
           new DefaultThreadFactory("api-http", true),
-          epoll ? LastingEpoll.factory() : NioIoHandler.newFactory());
+          epoll ? HalfCloseEpoll.factory() : NioIoHandler.newFactory());
   private final ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
   private final List<Channel> listeners = new ArrayList<>();
   private final AtomicInteger connectionCount = new AtomicInteger();

@@ -103,7 +103,7 @@ record Conntrack(Namespace host) {
   }
 
   /// `conntrack` stops at a flow that ends while it deletes. The next attempt takes the rest.
-  static void pastEndedFlows(Chores.Step deletion) throws IOException {
+  static void pastEndedFlows(KernelJobs.Step deletion) throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
         deletion.run();

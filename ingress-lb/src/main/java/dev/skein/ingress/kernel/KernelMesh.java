@@ -57,7 +57,7 @@ public final class KernelMesh implements IngressMesh {
   private final Traffic traffic = new Traffic();
   private final NftTable nft;
   private final TunnelProbes probes = new TunnelProbes();
-  private final Chores chores;
+  private final KernelJobs jobs;
   private final Sweeper sweeper;
 
   private volatile Consumer<String> drained = task -> {};
@@ -84,7 +84,7 @@ public final class KernelMesh implements IngressMesh {
     this.nanoTime = nanoTime;
     conntrack = new Conntrack(host);
     nft = new NftTable(host, traffic);
-    chores = new Chores(nanoTime);
+    jobs = new KernelJobs(nanoTime);
     sweeper = new Sweeper(conntrack, traffic, config, task -> drained.accept(task));
     proxy.onDrained(this::proxyDrained);
   }
@@ -121,9 +121,9 @@ public final class KernelMesh implements IngressMesh {
     follow(status);
     if (wanted && !watching) {
       watching = true;
-      chores.repeat("probe other nodes", this::probe, TICK, TICK);
-      chores.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
-      chores.repeat("repair its table and tunnel", this::repair, ROUND, PAUSE_MAX);
+      jobs.repeat("probe other nodes", this::probe, TICK, TICK);
+      jobs.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
+      jobs.repeat("repair its table and tunnel", this::repair, ROUND, PAUSE_MAX);
     }
     return withSctp(status);
   }
@@ -134,7 +134,7 @@ public final class KernelMesh implements IngressMesh {
 
   /// Adds to the proxy's ports those that only the kernel serves.
   private MeshStatus withSctp(MeshStatus status) {
-    if (status.complete() || tunnel == null || chores.failure(WRITE) != null) {
+    if (status.complete() || tunnel == null || jobs.failure(WRITE) != null) {
       return status;
     }
     var listening = new HashSet<>(status.listening());
@@ -149,7 +149,7 @@ public final class KernelMesh implements IngressMesh {
   }
 
   private void follow(MeshStatus status) {
-    chores.attempt(WRITE, () -> write(status));
+    jobs.attempt(WRITE, () -> write(status));
     sweeper.written();
   }
 
@@ -258,9 +258,9 @@ public final class KernelMesh implements IngressMesh {
     synchronized (this) {
       closed = true;
     }
-    chores.close();
-    chores.attempt("close its probes", probes::clear);
-    chores.attempt("close its socket", nft::close);
+    jobs.close();
+    jobs.attempt("close its probes", probes::clear);
+    jobs.attempt("close its socket", nft::close);
     proxy.close();
   }
 

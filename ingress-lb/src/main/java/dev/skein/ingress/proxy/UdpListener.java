@@ -23,7 +23,7 @@ final class UdpListener extends PortListener {
   /// How often the machine's addresses are checked for changes.
   private static final long ADDRESSES_SECONDS = 5;
 
-  private final Map<InetAddress, UdpDoor> doors = new HashMap<>();
+  private final Map<InetAddress, UdpBinding> bindings = new HashMap<>();
   private boolean following;
   private boolean sweeping;
 
@@ -49,8 +49,8 @@ final class UdpListener extends PortListener {
 
   @Override
   void unbind() {
-    doors.values().forEach(UdpDoor::close);
-    doors.clear();
+    bindings.values().forEach(UdpBinding::close);
+    bindings.clear();
   }
 
   @Override
@@ -77,8 +77,8 @@ final class UdpListener extends PortListener {
     sweeping = false;
     long now = loop.nanoTime.getAsLong();
     boolean any = false;
-    for (var door : doors.values()) {
-      for (var session : door.all()) {
+    for (var binding : bindings.values()) {
+      for (var session : binding.all()) {
         if (session.idle(now)) {
           session.close();
         } else {
@@ -97,7 +97,7 @@ final class UdpListener extends PortListener {
 
   private void open(InetAddress address) throws IOException {
     try {
-      doors.put(address, UdpDoor.open(this, address));
+      bindings.put(address, UdpBinding.open(this, address));
     } catch (IOException e) {
       throw new IOException(e.getMessage() + " (" + address.getHostAddress() + ")", e);
     }
@@ -121,22 +121,22 @@ final class UdpListener extends PortListener {
     if (isClosed()) {
       return;
     }
-    // Without doors the port is not bound, and the bind timer retries it.
-    if (!doors.isEmpty()) {
+    // Without bindings the port is not bound, and the bind timer retries it.
+    if (!bindings.isEmpty()) {
       try {
         var now = addresses();
-        doors
+        bindings
             .entrySet()
             .removeIf(
-                door -> {
-                  if (now.contains(door.getKey())) {
+                binding -> {
+                  if (now.contains(binding.getKey())) {
                     return false;
                   }
-                  door.getValue().close();
+                  binding.getValue().close();
                   return true;
                 });
         for (var address : now) {
-          if (!doors.containsKey(address)) {
+          if (!bindings.containsKey(address)) {
             openLate(address);
           }
         }

@@ -21,7 +21,7 @@ final class UdpSession implements Session {
 
   final InetSocketAddress client;
 
-  private final UdpDoor door;
+  private final UdpBinding binding;
   private final UdpListener listener;
   private final List<Replica> tried = new ArrayList<>();
   private @Nullable PacketSocket socket;
@@ -31,9 +31,9 @@ final class UdpSession implements Session {
   private boolean closed;
   private long lastActiveNanos;
 
-  UdpSession(UdpDoor door, InetSocketAddress client) {
-    this.door = door;
-    this.listener = door.listener;
+  UdpSession(UdpBinding binding, InetSocketAddress client) {
+    this.binding = binding;
+    this.listener = binding.listener;
     this.client = client;
   }
 
@@ -75,7 +75,7 @@ final class UdpSession implements Session {
       closed = true;
       leave();
       forgetUnanswered();
-      door.ended(this);
+      binding.ended(this);
     }
   }
 
@@ -135,7 +135,7 @@ final class UdpSession implements Session {
 
   private void receive() {
     var open = socket;
-    for (int reads = 0; reads < UdpDoor.READS_PER_TURN && open != null; reads++) {
+    for (int reads = 0; reads < UdpBinding.READS_PER_TURN && open != null; reads++) {
       var datagram = listener.loop.scratch();
       try {
         if (open.receive(datagram) == null) {
@@ -150,7 +150,7 @@ final class UdpSession implements Session {
         return;
       }
       answered();
-      door.answer(client, datagram);
+      binding.answer(client, datagram);
     }
   }
 

@@ -61,7 +61,7 @@ final class Bundle {
   }
 
   /// Of a node's files, only the log has free text. The others hold names and numbers.
-  void addNode(Reply reply) throws IOException, InterruptedException {
+  void addNode(BoundedReport reply) throws IOException, InterruptedException {
     for (var file : reply.files()) {
       add(
           file.getName().endsWith(NodeFiles.LOG)

@@ -36,7 +36,7 @@ public final class Doctor implements NodeSupport {
   private final String label;
   private final Supplier<@Nullable MemberParts> member;
   private final InstantSource clock;
-  private final Examiner examiner;
+  private final NodeChecks checks;
   private final NodeFiles files;
 
   /// @param member gives null outside a swarm, and while locked; must not block
@@ -52,8 +52,8 @@ public final class Doctor implements NodeSupport {
     this.node = node;
     this.member = member;
     this.clock = clock;
-    label = Reply.label(hostname);
-    examiner = new Examiner(monitor, dataRoot, clock, nanoTime);
+    label = BoundedReport.label(hostname);
+    checks = new NodeChecks(monitor, dataRoot, clock, nanoTime);
     files = new NodeFiles(node, monitor);
   }
 
@@ -63,14 +63,15 @@ public final class Doctor implements NodeSupport {
     var report = NodeReport.newBuilder().setId(request.getId());
     return request.getFiles()
         ? report.addAllFiles(files.collect(parts == null ? null : parts.worker())).build()
-        : report.addAllFindings(examiner.examine(node.info(), parts)).build();
+        : report.addAllFindings(checks.examine(node.info(), parts)).build();
   }
 
   /// Makes the report that the leader asked for in the session, and sends it. Blocks.
   public void deliver(ReportRequest request, Channel leader) {
     try {
       var report = report(request);
-      var _ = CheckupGrpc.newBlockingStub(leader).withDeadlineAfter(Examiner.LIMIT).deliver(report);
+      var _ =
+          CheckupGrpc.newBlockingStub(leader).withDeadlineAfter(NodeChecks.LIMIT).deliver(report);
     } catch (StatusRuntimeException e) {
       LOG.info("the leader did not take this node's report: {}", Findings.reason(e));
     }
@@ -96,7 +97,7 @@ public final class Doctor implements NodeSupport {
     } else if (isInSwarm()) {
       cluster.add(skipped("other nodes", NO_MANAGER));
     }
-    cluster.replaceAll(each -> Reply.printable(Findings.CLUSTER, each));
+    cluster.replaceAll(each -> BoundedReport.printable(Findings.CLUSTER, each));
     return Diagnosis.newBuilder().addAllFindings(cluster).addAllFindings(nodes).build();
   }
 
@@ -120,16 +121,18 @@ public final class Doctor implements NodeSupport {
   }
 
   /// This node's reply and, on a manager, those of all others.
-  private Stream<Reply> replies(boolean wantsFiles) {
-    Supplier<Reply> own =
-        () -> new Reply(label, report(ReportRequest.newBuilder().setFiles(wantsFiles).build()), "");
+  private Stream<BoundedReport> replies(boolean wantsFiles) {
+    Supplier<BoundedReport> own =
+        () ->
+            new BoundedReport(
+                label, report(ReportRequest.newBuilder().setFiles(wantsFiles).build()), "");
     var parts = member.get();
     if (parts == null || parts.manager() == null) {
       return Stream.of(own.get());
     }
     var others =
-        new Survey(parts.manager(), parts.tls(), wantsFiles)
+        new ReportCollector(parts.manager(), parts.tls(), wantsFiles)
             .questions(node.info().getNodeId(), label);
-    return Survey.replies(Stream.concat(Stream.of(own), others));
+    return ReportCollector.replies(Stream.concat(Stream.of(own), others));
   }
 }

@@ -6,7 +6,7 @@ import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.model.Defaults;
-import dev.skein.overlay.wiring.Support;
+import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -123,7 +123,7 @@ final class MachineChecks {
     if (worker == null) {
       var any = InetAddress.ofLiteral("0.0.0.0");
       var kernel =
-          Support.of(
+          KernelSupport.of(
               Underlay.of("doctor", any, any, false),
               System.getenv().getOrDefault("SKEIN_WIREGUARD", ""));
       return Stream.concat(Stream.of(ContainerdCheck.capability()), kernel.capabilities().stream())

@@ -34,7 +34,7 @@ final class NodeFiles {
 
   private final LocalNode node;
   private final Monitor monitor;
-  private final Attempts<BundleFile> attempts = new Attempts<>(Examiner.LIMIT, NodeFiles::missing);
+  private final TimedWork<BundleFile> timed = new TimedWork<>(NodeChecks.LIMIT, NodeFiles::missing);
 
   NodeFiles(LocalNode node, Monitor monitor) {
     this.node = node;
@@ -70,7 +70,7 @@ final class NodeFiles {
             () -> tasks(worker));
     var work = new TreeMap<String, Callable<BundleFile>>();
     sources.forEach((name, source) -> work.put(name, () -> bounded(name, source.call())));
-    return attempts.run(work);
+    return timed.run(work);
   }
 
   private static String log() throws IOException {

@@ -94,11 +94,11 @@ class ChecksTest {
 
   @Test
   void aHangingCheckIsReportedAndNotStartedAgain() {
-    var attempts = new Attempts<String>(Duration.ofMillis(50), (_, reason) -> reason);
+    var timed = new TimedWork<String>(Duration.ofMillis(50), (_, reason) -> reason);
     var disk = new CompletableFuture<String>();
     try {
-      assertThat(attempts.run(Map.of("disk", disk::get))).containsExactly("no answer in time");
-      assertThat(attempts.run(Map.of("disk", () -> "again"))).containsExactly("no answer in time");
+      assertThat(timed.run(Map.of("disk", disk::get))).containsExactly("no answer in time");
+      assertThat(timed.run(Map.of("disk", () -> "again"))).containsExactly("no answer in time");
     } finally {
       disk.complete("");
     }

@@ -36,7 +36,7 @@ public record Namespace(Path file) {
     }
     Files.createDirectories(file.getParent());
     Files.write(file, new byte[0]);
-    return Visits.run(
+    return NamespaceThreads.run(
         () -> {
           SystemCalls.unshare();
           SystemCalls.pin(file);
@@ -68,7 +68,7 @@ public record Namespace(Path file) {
     if (equals(HOST)) {
       return action.run();
     }
-    return Visits.run(
+    return NamespaceThreads.run(
         () -> {
           SystemCalls.enter(file);
           return action.run();
@@ -77,7 +77,7 @@ public record Namespace(Path file) {
 
   /// Runs work that uses [#call] many times. It then changes threads once instead of each time.
   public static <T> T together(Action<T> work) throws IOException {
-    return Visits.together(work);
+    return NamespaceThreads.together(work);
   }
 
   /// Turns IPv6 off on a link. Otherwise the link greets all its neighbours when it comes up.

@@ -58,7 +58,7 @@ public final class Netlink implements AutoCloseable {
 
   /// Whether a link has this name.
   public boolean has(String link) throws IOException {
-    return socket.exchange(new Body().message(RTM_GETLINK, 0, link(link, 0))).errno() == 0;
+    return socket.exchange(new NetlinkBuffer().message(RTM_GETLINK, 0, link(link, 0))).errno() == 0;
   }
 
   /// Makes a veth pair, with both ends down.
@@ -70,8 +70,9 @@ public final class Netlink implements AutoCloseable {
     var descriptor = SystemCalls.open(there.file());
     try {
       var far = link(peer, 0).with(IFLA_MTU, mtu).with(IFLA_NET_NS_FD, descriptor);
-      var data = new Body().with(VETH_INFO_PEER, far.bytes());
-      var kind = new Body().with(IFLA_INFO_KIND, "veth").with(IFLA_INFO_DATA, data.bytes());
+      var data = new NetlinkBuffer().with(VETH_INFO_PEER, far.bytes());
+      var kind =
+          new NetlinkBuffer().with(IFLA_INFO_KIND, "veth").with(IFLA_INFO_DATA, data.bytes());
       var near =
           link(link, 0)
               .with(IFLA_MTU, mtu)
@@ -103,7 +104,7 @@ public final class Netlink implements AutoCloseable {
   public void address(String link, InetAddress address, int prefixLength) throws IOException {
     var ipv4 = address instanceof Inet4Address;
     var body =
-        new Body()
+        new NetlinkBuffer()
             .octets(family(address), prefixLength, ipv4 ? 0 : IFA_F_NODAD, RT_SCOPE_UNIVERSE)
             .word(index(link))
             .with(IFA_LOCAL, address.getAddress());
@@ -121,7 +122,7 @@ public final class Netlink implements AutoCloseable {
       throws IOException {
     var scope = gateway == null ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
     var body =
-        new Body()
+        new NetlinkBuffer()
             .octets(family(to), prefixLength, 0, 0, RT_TABLE_MAIN, RTPROT_BOOT, scope, RTN_UNICAST)
             .word(gateway == null ? 0 : RTNH_F_ONLINK)
             .with(RTA_DST, to.getAddress())
@@ -137,16 +138,17 @@ public final class Netlink implements AutoCloseable {
   }
 
   /// An `ifinfomsg` that sets these flags and leaves the others.
-  private static Body link(String name, int flags) {
-    return new Body().word(0).word(0).word(flags).word(flags).with(IFLA_IFNAME, name);
+  private static NetlinkBuffer link(String name, int flags) {
+    return new NetlinkBuffer().word(0).word(0).word(flags).word(flags).with(IFLA_IFNAME, name);
   }
 
   private static int family(InetAddress address) {
     return address instanceof Inet4Address ? AF_INET : AF_INET6;
   }
 
-  private List<ByteBuffer> ask(String what, int type, int flags, Body body) throws IOException {
-    return socket.exchange(new Body().message(type, flags, body)).orFail(what);
+  private List<ByteBuffer> ask(String what, int type, int flags, NetlinkBuffer body)
+      throws IOException {
+    return socket.exchange(new NetlinkBuffer().message(type, flags, body)).orFail(what);
   }
 
   @Override

@@ -39,7 +39,7 @@ final class NetlinkSocket implements AutoCloseable {
     descriptor = namespace.call(() -> SystemCalls.netlinkSocket(protocol));
   }
 
-  Answer exchange(Body requests) throws IOException {
+  Answer exchange(NetlinkBuffer requests) throws IOException {
     var bytes = requests.bytes();
     if (bytes.length > SMALL_REQUEST_BYTES) {
       SystemCalls.setSendBuffer(descriptor, bytes.length);
@@ -48,7 +48,7 @@ final class NetlinkSocket implements AutoCloseable {
     var messages = new ArrayList<ByteBuffer>();
     for (var datagram : SystemCalls.exchange(descriptor, bytes)) {
       var all = ByteBuffer.wrap(datagram).order(ByteOrder.nativeOrder());
-      for (var at = 0; at < datagram.length; at += Body.aligned(all.getInt(at))) {
+      for (var at = 0; at < datagram.length; at += NetlinkBuffer.aligned(all.getInt(at))) {
         var type = all.getShort(at + Integer.BYTES);
         if (type != NLMSG_ERROR && type != NLMSG_DONE) {
           messages.add(

@@ -62,7 +62,7 @@ public final class NftBatch {
 
   private final int family;
   private final String table;
-  private final Body messages = new Body();
+  private final NetlinkBuffer messages = new NetlinkBuffer();
   private int sets;
 
   /// Where packets enter a chain, which accepts what its rules leave.
@@ -114,7 +114,9 @@ public final class NftBatch {
 
   NftBatch addChain(String chain, Hook hook) {
     var place =
-        new Body().number(NFTA_HOOK_HOOKNUM, hook.number).number(NFTA_HOOK_PRIORITY, hook.priority);
+        new NetlinkBuffer()
+            .number(NFTA_HOOK_HOOKNUM, hook.number)
+            .number(NFTA_HOOK_PRIORITY, hook.priority);
     var body = inTable().with(NFTA_CHAIN_NAME, chain).with(NFTA_CHAIN_HOOK, place);
     body.number(NFTA_CHAIN_POLICY, NF_ACCEPT).with(NFTA_CHAIN_TYPE, hook.type);
     return add(NFT_MSG_NEWCHAIN, NLM_F_CREATE, body);
@@ -143,12 +145,17 @@ public final class NftBatch {
   public NftBatch addGoto(String map, byte[] key, String chain) {
     var element = element(key).with(NFTA_SET_ELEM_DATA, NftExpressions.goTo(chain));
     return add(
-        NFT_MSG_NEWSETELEM, NLM_F_CREATE, elements(map, new Body().with(NFTA_LIST_ELEM, element)));
+        NFT_MSG_NEWSETELEM,
+        NLM_F_CREATE,
+        elements(map, new NetlinkBuffer().with(NFTA_LIST_ELEM, element)));
   }
 
   /// Deletes an element of a named set or map. The key is as for [#addGoto].
   public NftBatch deleteElement(String set, byte[] key) {
-    return add(NFT_MSG_DELSETELEM, 0, elements(set, new Body().with(NFTA_LIST_ELEM, element(key))));
+    return add(
+        NFT_MSG_DELSETELEM,
+        0,
+        elements(set, new NetlinkBuffer().with(NFTA_LIST_ELEM, element(key))));
   }
 
   /// Adds a set, or with values a map, that lives as long as the next rule. Returns its id.
@@ -157,7 +164,11 @@ public final class NftBatch {
     var size = keys.cells.size();
     var isMap = !values.cells.isEmpty();
     var byteOrders =
-        new Body().octets(0, 4).word(keys.byteOrder()).octets(1, 4).word(values.byteOrder());
+        new NetlinkBuffer()
+            .octets(0, 4)
+            .word(keys.byteOrder())
+            .octets(1, 4)
+            .word(values.byteOrder());
     var set =
         inTable()
             .with(NFTA_SET_NAME, ANONYMOUS)
@@ -165,7 +176,7 @@ public final class NftBatch {
             .number(NFTA_SET_FLAGS, NFT_SET_ANONYMOUS_CONSTANT | (isMap ? NFT_SET_MAP : 0))
             .number(NFTA_SET_KEY_TYPE, keys.type)
             .number(NFTA_SET_KEY_LEN, keys.cells.getFirst().length)
-            .with(NFTA_SET_DESC, new Body().number(NFTA_SET_DESC_SIZE, size))
+            .with(NFTA_SET_DESC, new NetlinkBuffer().number(NFTA_SET_DESC_SIZE, size))
             .with(NFTA_SET_USERDATA, byteOrders.bytes());
     if (isMap) {
       set.number(NFTA_SET_DATA_TYPE, values.type);
@@ -173,7 +184,7 @@ public final class NftBatch {
     }
     add(NFT_MSG_NEWSET, NLM_F_CREATE, set);
     for (var first = 0; first < size; first += ELEMENTS_A_MESSAGE) {
-      var list = new Body();
+      var list = new NetlinkBuffer();
       for (var i = first; i < Math.min(size, first + ELEMENTS_A_MESSAGE); i++) {
         var element = element(keys.cells.get(i));
         if (isMap) {
@@ -189,24 +200,24 @@ public final class NftBatch {
     return id;
   }
 
-  private static Body element(byte[] key) {
-    return new Body().with(NFTA_SET_ELEM_KEY, NftExpressions.value(key));
+  private static NetlinkBuffer element(byte[] key) {
+    return new NetlinkBuffer().with(NFTA_SET_ELEM_KEY, NftExpressions.value(key));
   }
 
-  private Body elements(String set, Body list) {
+  private NetlinkBuffer elements(String set, NetlinkBuffer list) {
     return inTable().with(NFTA_SET_NAME, set).with(NFTA_SET_ELEM_LIST_ELEMENTS, list);
   }
 
-  private Body inTable() {
+  private NetlinkBuffer inTable() {
     return in(family, table);
   }
 
   /// How each message about a table begins.
-  static Body in(int family, String table) {
-    return new Body().octets(family, 0, 0, 0).with(NFTA_TABLE, table);
+  static NetlinkBuffer in(int family, String table) {
+    return new NetlinkBuffer().octets(family, 0, 0, 0).with(NFTA_TABLE, table);
   }
 
-  private NftBatch add(int type, int flags, Body body) {
+  private NftBatch add(int type, int flags, NetlinkBuffer body) {
     messages.message(Nftables.SUBSYSTEM << 8 | type, flags, body);
     return this;
   }

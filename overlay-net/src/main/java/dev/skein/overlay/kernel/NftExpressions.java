@@ -29,107 +29,107 @@ final class NftExpressions {
   private NftExpressions() {}
 
   /// `DREG`, `KEY`.
-  static Body meta(int key) {
+  static NetlinkBuffer meta(int key) {
     return named("meta", numbers(NFT_REG_1, key));
   }
 
   /// `DREG`, `BASE`, `OFFSET`, `LEN`.
-  static Body payload(int header, int offset, int length) {
+  static NetlinkBuffer payload(int header, int offset, int length) {
     return named("payload", numbers(NFT_REG_1, header, offset, length));
   }
 
   /// `DREG`, `RESULT`, `FLAGS`.
-  static Body destinationType() {
+  static NetlinkBuffer destinationType() {
     return named("fib", numbers(NFT_REG_1, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR));
   }
 
   /// `DREG`, `MODULUS`, `TYPE`.
-  static Body count(int modulus) {
+  static NetlinkBuffer count(int modulus) {
     return named("numgen", numbers(NFT_REG_1, modulus, NFT_NG_INCREMENTAL));
   }
 
   /// `DREG`, `DATA`.
-  static Body load(byte[] bytes) {
+  static NetlinkBuffer load(byte[] bytes) {
     return named("immediate", numbers(NFT_REG_1).with(2, value(bytes)));
   }
 
   /// `DREG`, `DATA`.
-  static Body loadPort(byte[] port) {
+  static NetlinkBuffer loadPort(byte[] port) {
     return named("immediate", numbers(NFT_REG32_01).with(2, value(port)));
   }
 
   /// `SREG`, `DREG`, `LEN`, `MASK`, `XOR`.
-  static Body and(byte[] mask) {
+  static NetlinkBuffer and(byte[] mask) {
     var registers = numbers(NFT_REG_1, NFT_REG_1, mask.length);
     return named("bitwise", registers.with(4, value(mask)).with(5, value(new byte[mask.length])));
   }
 
   /// `SREG`, `OP`, `DATA`.
-  static Body compare(boolean equal, byte[] bytes) {
+  static NetlinkBuffer compare(boolean equal, byte[] bytes) {
     return named("cmp", numbers(NFT_REG_1, equal ? 0 : 1).with(3, value(bytes)));
   }
 
   /// `SET`, `SREG`, `SET_ID`, `DREG`.
-  static Body lookUp(int set, boolean isMap) {
-    var body = new Body().with(1, NftBatch.ANONYMOUS).number(2, NFT_REG_1).number(4, set);
+  static NetlinkBuffer lookUp(int set, boolean isMap) {
+    var body = new NetlinkBuffer().with(1, NftBatch.ANONYMOUS).number(2, NFT_REG_1).number(4, set);
     return named("lookup", isMap ? body.number(3, NFT_REG_1) : body);
   }
 
   /// `KEY`, `SREG`.
-  static Body setMark() {
-    return named("ct", new Body().number(2, NFT_CT_MARK).number(4, NFT_REG_1));
+  static NetlinkBuffer setMark() {
+    return named("ct", new NetlinkBuffer().number(2, NFT_CT_MARK).number(4, NFT_REG_1));
   }
 
   /// `KEY`, `SREG`, `DIRECTION`.
-  static Body setZone() {
-    var body = new Body().number(2, NFT_CT_ZONE).number(4, NFT_REG_1);
+  static NetlinkBuffer setZone() {
+    var body = new NetlinkBuffer().number(2, NFT_CT_ZONE).number(4, NFT_REG_1);
     return named("ct", body.with(3, new byte[] {IP_CT_DIR_ORIGINAL}));
   }
 
   /// `TYPE`, `FAMILY`, `REG_ADDR_MIN`, `REG_PROTO_MIN`.
-  static Body dnat(int family, boolean withPort) {
+  static NetlinkBuffer dnat(int family, boolean withPort) {
     var body = numbers(NFT_NAT_DNAT, family, NFT_REG_1);
     return named("nat", withPort ? body.number(5, NFT_REG32_01) : body);
   }
 
   /// `TYPE`.
-  static Body reset() {
+  static NetlinkBuffer reset() {
     return named("reject", numbers(NFT_REJECT_TCP_RST));
   }
 
   /// `TYPE`, `ICMP_CODE`.
-  static Body reject() {
+  static NetlinkBuffer reject() {
     var code = new byte[] {NFT_REJECT_ICMPX_PORT_UNREACH};
     return named("reject", numbers(NFT_REJECT_ICMPX_UNREACH).with(2, code));
   }
 
   /// `DREG`, `DATA`.
-  static Body decide(Body verdict) {
+  static NetlinkBuffer decide(NetlinkBuffer verdict) {
     return named("immediate", numbers(NFT_REG_VERDICT).with(2, verdict));
   }
 
   /// A verdict: `CODE`, `CHAIN`.
-  static Body goTo(String chain) {
-    return new Body().with(NFT_DATA_VERDICT, numbers(NFT_GOTO).with(2, chain));
+  static NetlinkBuffer goTo(String chain) {
+    return new NetlinkBuffer().with(NFT_DATA_VERDICT, numbers(NFT_GOTO).with(2, chain));
   }
 
   /// A verdict: `CODE`.
-  static Body drop() {
-    return new Body().with(NFT_DATA_VERDICT, numbers(NF_DROP));
+  static NetlinkBuffer drop() {
+    return new NetlinkBuffer().with(NFT_DATA_VERDICT, numbers(NF_DROP));
   }
 
-  static Body value(byte[] bytes) {
-    return new Body().with(NFT_DATA_VALUE, bytes);
+  static NetlinkBuffer value(byte[] bytes) {
+    return new NetlinkBuffer().with(NFT_DATA_VALUE, bytes);
   }
 
   /// `NAME`, `DATA`.
-  private static Body named(String name, Body attributes) {
-    return new Body().with(1, name).with(2, attributes);
+  private static NetlinkBuffer named(String name, NetlinkBuffer attributes) {
+    return new NetlinkBuffer().with(1, name).with(2, attributes);
   }
 
   /// The attributes 1, 2, and so on.
-  private static Body numbers(int... values) {
-    var body = new Body();
+  private static NetlinkBuffer numbers(int... values) {
+    var body = new NetlinkBuffer();
     for (var i = 0; i < values.length; i++) {
       body.number(i + 1, values[i]);
     }

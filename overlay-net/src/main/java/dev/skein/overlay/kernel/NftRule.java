@@ -45,9 +45,9 @@ public final class NftRule {
   private static final int TYPE_INET_SERVICE = 13;
   private static final int TYPE_BITS = 6;
 
-  private final List<Function<NftBatch, Body>> expressions;
+  private final List<Function<NftBatch, NetlinkBuffer>> expressions;
 
-  private NftRule(List<Function<NftBatch, Body>> expressions) {
+  private NftRule(List<Function<NftBatch, NetlinkBuffer>> expressions) {
     this.expressions = expressions;
   }
 
@@ -169,8 +169,8 @@ public final class NftRule {
   }
 
   /// Adds the rule's sets to the batch, and returns its expressions.
-  Body encode(NftBatch batch) {
-    var list = new Body();
+  NetlinkBuffer encode(NftBatch batch) {
+    var list = new NetlinkBuffer();
     expressions.forEach(each -> list.with(NftBatch.NFTA_LIST_ELEM, each.apply(batch)));
     return list;
   }
@@ -210,11 +210,11 @@ public final class NftRule {
             NftExpressions.lookUp(batch.addAnonymous(keys, values), !values.cells().isEmpty()));
   }
 
-  private NftRule then(Body expression) {
+  private NftRule then(NetlinkBuffer expression) {
     return then(_ -> expression);
   }
 
-  private NftRule then(Function<NftBatch, Body> expression) {
+  private NftRule then(Function<NftBatch, NetlinkBuffer> expression) {
     var longer = new ArrayList<>(expressions);
     longer.add(expression);
     return new NftRule(longer);
@@ -227,7 +227,7 @@ public final class NftRule {
   }
 
   private static byte[] withPort(InetSocketAddress target) {
-    return new Body()
+    return new NetlinkBuffer()
         .padded(target.getAddress().getAddress())
         .padded(port(target.getPort()))
         .bytes();
@@ -238,10 +238,10 @@ public final class NftRule {
   }
 
   private static byte[] half(int value) {
-    return new Body().half(value).bytes();
+    return new NetlinkBuffer().half(value).bytes();
   }
 
   private static byte[] word(int value) {
-    return new Body().word(value).bytes();
+    return new NetlinkBuffer().word(value).bytes();
   }
 }

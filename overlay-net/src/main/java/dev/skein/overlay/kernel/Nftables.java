@@ -34,14 +34,14 @@ public final class Nftables implements AutoCloseable {
   ///
   /// @throws IOException if the kernel refuses a part; then nothing has changed
   public void commit(NftBatch batch) throws IOException {
-    var edge = new Body().octets(0, 0, 0, SUBSYSTEM);
-    var all = new Body().message(NFNL_MSG_BATCH_BEGIN, 0, edge).padded(batch.bytes());
+    var edge = new NetlinkBuffer().octets(0, 0, 0, SUBSYSTEM);
+    var all = new NetlinkBuffer().message(NFNL_MSG_BATCH_BEGIN, 0, edge).padded(batch.bytes());
     socket.exchange(all.message(NFNL_MSG_BATCH_END, 0, edge)).orFail("change nftables");
   }
 
   /// Grows by one with each transaction that changes any table of the namespace.
   int generation() throws IOException {
-    var answer = ask(NFT_MSG_GETGEN, 0, new Body().word(0)).getFirst();
+    var answer = ask(NFT_MSG_GETGEN, 0, new NetlinkBuffer().word(0)).getFirst();
     return attribute(answer, NFTA_GEN_ID).order(ByteOrder.BIG_ENDIAN).getInt();
   }
 
@@ -58,8 +58,8 @@ public final class Nftables implements AutoCloseable {
     return ask(NFT_MSG_GETRULE, NLM_F_DUMP, NftBatch.in(family, table));
   }
 
-  private List<ByteBuffer> ask(int type, int flags, Body body) throws IOException {
-    var request = new Body().message(SUBSYSTEM << 8 | type, flags, body);
+  private List<ByteBuffer> ask(int type, int flags, NetlinkBuffer body) throws IOException {
+    var request = new NetlinkBuffer().message(SUBSYSTEM << 8 | type, flags, body);
     var answers = socket.exchange(request).orFail("read nftables");
     answers.forEach(answer -> answer.position(NFGENMSG_BYTES));
     return answers;
@@ -73,7 +73,7 @@ public final class Nftables implements AutoCloseable {
   private static ByteBuffer attribute(ByteBuffer message, int type) {
     var at = message.position();
     while (message.getChar(at + Short.BYTES) != type) {
-      at += Body.aligned(message.getChar(at));
+      at += NetlinkBuffer.aligned(message.getChar(at));
     }
     return message.slice(at + Integer.BYTES, message.getChar(at) - Integer.BYTES);
   }

@@ -30,9 +30,11 @@ record Forwarding(Set<String> neighbours, Set<String> fdb) {
     for (var endpoint : overlay.endpoints()) {
       var peer =
           NumericAddress.parse(endpoint.getNodeAddr())
-              .filter(address -> Words.family(address).equals(Words.family(node.dataAddress())));
+              .filter(
+                  address ->
+                      CommandWords.family(address).equals(CommandWords.family(node.dataAddress())));
       if (peer.isPresent() && !endpoint.getNodeId().equals(node.nodeId())) {
-        var mac = Words.mac(endpoint.getAddresses(0));
+        var mac = CommandWords.mac(endpoint.getAddresses(0));
         var vni = Underlay.vni(overlay.network(), peer.get());
         var to = encrypted ? WireGuard.inside(peer.get()) : peer.get().getHostAddress();
         wanted.fdb.add(TO_NODE.formatted(mac, link, to, vni));
@@ -50,20 +52,22 @@ record Forwarding(Set<String> neighbours, Set<String> fdb) {
   static Forwarding found(Namespace namespace, String link, int vni) throws IOException {
     var found = new Forwarding(new HashSet<>(), new HashSet<>());
     for (var row :
-        Words.rows(
+        CommandWords.rows(
             namespace.run("ip", "-json", "neigh", "show", "dev", link, "nud", "permanent"))) {
       found.neighbours.add(
-          NEIGHBOUR.formatted(plain(Words.text(row, "dst")), Words.text(row, "lladdr"), link));
+          NEIGHBOUR.formatted(
+              plain(CommandWords.text(row, "dst")), CommandWords.text(row, "lladdr"), link));
     }
-    for (var row : Words.rows(namespace.run("bridge", "-json", "fdb", "show", "dev", link))) {
-      var mac = Words.text(row, "mac");
+    for (var row :
+        CommandWords.rows(namespace.run("bridge", "-json", "fdb", "show", "dev", link))) {
+      var mac = CommandWords.text(row, "mac");
       if (row.has("dst")) {
         var peer =
-            plain(Words.text(row, "dst"))
-                + (row.has("port") ? " port " + Words.text(row, "port") : "");
+            plain(CommandWords.text(row, "dst"))
+                + (row.has("port") ? " port " + CommandWords.text(row, "port") : "");
         found.fdb.add(
             TO_NODE.formatted(mac, link, peer, row.has("vni") ? row.get("vni").getAsInt() : vni));
-      } else if (Words.text(row, "state").equals("static")) {
+      } else if (CommandWords.text(row, "state").equals("static")) {
         found.fdb.add(TO_LINK.formatted(mac, link));
       }
     }
@@ -71,7 +75,7 @@ record Forwarding(Set<String> neighbours, Set<String> fdb) {
   }
 
   private static String plain(String address) {
-    return Words.address(address).getHostAddress();
+    return CommandWords.address(address).getHostAddress();
   }
 
   /// Turns the entries that are there into these.

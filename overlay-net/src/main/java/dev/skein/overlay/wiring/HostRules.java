@@ -46,19 +46,19 @@ final class HostRules {
     if (vnis.isEmpty()) {
       return List.of(INTERNAL_STAYS_IN);
     }
-    var family = Words.family(node.dataAddress());
+    var family = CommandWords.family(node.dataAddress());
     var members =
         Stream.concat(
                 Stream.of(node.dataAddress()),
                 table.peers().values().stream()
                     .flatMap(peer -> NumericAddress.parse(peer.getAddr()).stream()))
-            .filter(address -> Words.family(address).equals(family))
+            .filter(address -> CommandWords.family(address).equals(family))
             .map(InetAddress::getHostAddress);
     var vxlan = "udp dport " + table.port();
     return List.of(
         INTERNAL_STAYS_IN,
-        "%s %s saddr %s accept".formatted(vxlan, family, Words.set(members)),
-        "%s @th,96,24 %s drop".formatted(vxlan, Words.set(vnis.stream())));
+        "%s %s saddr %s accept".formatted(vxlan, family, CommandWords.set(members)),
+        "%s @th,96,24 %s drop".formatted(vxlan, CommandWords.set(vnis.stream())));
   }
 
   private static List<String> forward(NetworkTable table) {

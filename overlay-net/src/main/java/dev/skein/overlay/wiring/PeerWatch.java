@@ -151,7 +151,8 @@ public final class PeerWatch implements AutoCloseable {
     var channel = Objects.requireNonNull(open.get(path));
     try {
       channel.configureBlocking(false);
-      channel.connect(new InetSocketAddress(Words.address(path.address), Doctor.CLOSED_PORT));
+      channel.connect(
+          new InetSocketAddress(CommandWords.address(path.address), NetworkDoctor.CLOSED_PORT));
     } catch (IOException | IllegalArgumentException e) {
       LOG.debug("no probe on {}", path, e);
     }

@@ -42,7 +42,7 @@ public final class Sandbox {
 
   Sandbox(Underlay node, String id) {
     this.node = node;
-    this.id = Words.name(id);
+    this.id = CommandWords.name(id);
     namespace = new Namespace(node.directory().resolve(id + SUFFIX));
     file = node.directory().resolve(id + ".record");
     rules = new NftChains(namespace, "skein");

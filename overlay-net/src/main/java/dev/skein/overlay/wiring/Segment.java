@@ -43,17 +43,18 @@ final class Segment {
   }
 
   String bridge() {
-    var id = Words.name(network.getId());
+    var id = CommandWords.name(network.getId());
     return "br-" + id.substring(0, Math.min(id.length(), 12));
   }
 
   /// The name changes with the node's address, and so the link is made anew.
   String tunnel() {
-    return "vx-" + Words.digest(network.getId() + node.dataAddress().getHostAddress());
+    return "vx-" + CommandWords.digest(network.getId() + node.dataAddress().getHostAddress());
   }
 
   static String port(Sandbox sandbox, Link link) {
-    return "ve-" + Words.digest(sandbox.id() + link.getNetwork().getId() + link.getAddressesList());
+    return "ve-"
+        + CommandWords.digest(sandbox.id() + link.getNetwork().getId() + link.getAddressesList());
   }
 
   /// Makes the bridge, and leads it to the other nodes while the table has the network.
@@ -87,7 +88,7 @@ final class Segment {
   /// in the switch, whose only route is WireGuard: it can neither send nor receive plaintext.
   private void addTunnel(int port) throws IOException {
     var encrypted = Networks.isEncrypted(network.getSpec());
-    var any = Words.family(node.dataAddress()).equals("ip") ? "0.0.0.0" : "::";
+    var any = CommandWords.family(node.dataAddress()).equals("ip") ? "0.0.0.0" : "::";
     var plain = node.ownsDataAddress() ? node.dataAddress().getHostAddress() : any;
     var local = encrypted ? WireGuard.inside(node.dataAddress()) : plain;
     var command =
@@ -113,7 +114,7 @@ final class Segment {
     var inner = link.getName();
     try (var task = new Netlink(sandbox.namespace())) {
       if (!links.containsKey(port)) {
-        task.addVeth(inner, Words.mac(link.getAddresses(0)), mtu(), port, namespace);
+        task.addVeth(inner, CommandWords.mac(link.getAddresses(0)), mtu(), port, namespace);
         links.put(port, DOWN);
       }
       if (link.getAddressesList().stream().noneMatch(address -> address.contains(":"))) {
@@ -121,13 +122,13 @@ final class Segment {
       }
       task.raise(inner);
       for (var address : link.getAddressesList()) {
-        task.address(inner, Words.address(address), Cidr.parse(address).prefixLength());
+        task.address(inner, CommandWords.address(address), Cidr.parse(address).prefixLength());
       }
       var own = link.getAddressesList().stream().map(Cidr::parse).toList();
       for (var config : network.getSubnetsList()) {
         var subnet = Cidr.parse(config.getSubnet());
         if (!own.contains(subnet)) {
-          task.route(inner, Words.address(subnet.toString()), subnet.prefixLength(), null);
+          task.route(inner, CommandWords.address(subnet.toString()), subnet.prefixLength(), null);
         }
       }
     }

@@ -53,9 +53,10 @@ final class Switch {
                 "net.ipv4.conf.all.arp_ignore", "8",
                 "net.ipv6.conf.default.addr_gen_mode", "1",
                 "net.ipv6.conf.default.accept_ra", "0"));
-    for (var row : Words.rows(namespace.run("ip", "-json", "link"))) {
-      var up = Words.text(row, "flags").contains("\"UP\"");
-      links.put(Words.text(row, "ifname"), up ? Words.text(row, "master") : Segment.DOWN);
+    for (var row : CommandWords.rows(namespace.run("ip", "-json", "link"))) {
+      var up = CommandWords.text(row, "flags").contains("\"UP\"");
+      links.put(
+          CommandWords.text(row, "ifname"), up ? CommandWords.text(row, "master") : Segment.DOWN);
     }
     known = true;
   }

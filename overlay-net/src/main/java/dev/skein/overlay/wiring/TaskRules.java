@@ -111,7 +111,7 @@ final class TaskRules {
   }
 
   private static Collection<List<InetAddress>> byFamily(Set<InetAddress> addresses) {
-    return addresses.stream().collect(Collectors.groupingBy(Words::family)).values();
+    return addresses.stream().collect(Collectors.groupingBy(CommandWords::family)).values();
   }
 
   private static String chain(InetAddress vip) {

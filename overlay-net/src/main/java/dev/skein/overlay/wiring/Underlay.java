@@ -42,7 +42,7 @@ public record Underlay(
       String nodeId, InetAddress address, InetAddress dataAddress, boolean everyAddress) {
     return new Underlay(
         Namespace.HOST,
-        NODES.resolve(Words.name(nodeId)),
+        NODES.resolve(CommandWords.name(nodeId)),
         nodeId,
         address,
         dataAddress,
@@ -57,7 +57,7 @@ public record Underlay(
 
   /// Tells this node's things in the host's namespace from those of other nodes that share it.
   String tag() {
-    return Words.digest(nodeId);
+    return CommandWords.digest(nodeId);
   }
 
   /// Whether a link has the data address; behind NAT none has.
@@ -89,7 +89,8 @@ public record Underlay(
   static int vni(Network network, InetAddress node) {
     return node.isLoopbackAddress()
         ? 1 << 23
-            | Integer.parseInt(Words.digest(network.getId() + node.getHostAddress()), 0, 6, 16)
+            | Integer.parseInt(
+                CommandWords.digest(network.getId() + node.getHostAddress()), 0, 6, 16)
         : network.getVni();
   }
 }

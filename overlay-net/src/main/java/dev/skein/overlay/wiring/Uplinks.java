@@ -56,7 +56,7 @@ public final class Uplinks {
   ///
   /// @param taken this node's numbers, whose links may be missing just now
   int freeNumber(String taskId, Collection<Integer> taken) throws IOException {
-    var start = Integer.parseInt(Words.digest(taskId), 0, 7, 16);
+    var start = Integer.parseInt(CommandWords.digest(taskId), 0, 7, 16);
     try (var host = new Netlink(node.host())) {
       for (var i = 0; i < COUNT; i++) {
         var number = FIRST + (start + i) % COUNT;
@@ -83,8 +83,9 @@ public final class Uplinks {
   /// The task addresses that have their route. The kernel drops it when the link goes down or loses
   /// its address, and [#plug] adds it last, so it stands for the whole uplink.
   Set<String> routed() throws IOException {
-    return Words.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
-        .map(route -> Words.text(route, "dst"))
+    return CommandWords.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE))
+        .stream()
+        .map(route -> CommandWords.text(route, "dst"))
         .collect(Collectors.toSet());
   }
 
@@ -93,20 +94,20 @@ public final class Uplinks {
     var record = sandbox.record();
     var outer = PREFIX + record.getUplink();
     var inner = record.getBridged() ? "eth0" : "gw0";
-    var address = Words.address(address(record.getUplink()));
-    var gateway = Words.address(GATEWAY);
+    var address = CommandWords.address(address(record.getUplink()));
+    var gateway = CommandWords.address(GATEWAY);
     if (mtu == 0) {
       mtu = node.mtu();
     }
     try (var host = new Netlink(node.host());
         var task = new Netlink(sandbox.namespace())) {
       if (!task.has(inner)) {
-        host.addVeth(outer, Words.mac(GATEWAY), mtu, inner, sandbox.namespace());
+        host.addVeth(outer, CommandWords.mac(GATEWAY), mtu, inner, sandbox.namespace());
       }
       task.address(inner, address, 32);
       sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
-      task.route(inner, Words.address("0.0.0.0"), 0, gateway);
+      task.route(inner, CommandWords.address("0.0.0.0"), 0, gateway);
       Router.require(node.host());
       node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");
       node.host().disableIpv6(outer);

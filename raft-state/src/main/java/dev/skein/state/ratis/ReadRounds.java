@@ -42,13 +42,13 @@ final class ReadRounds {
   }
 
   /// Asks other members.
-  interface Others {
+  interface Peers {
     /// Asks a member for its term. The future completes soon, and may already be complete.
     CompletableFuture<Long> term(RaftMember member);
   }
 
   private final Supplier<@Nullable Leading> leading;
-  private final Others others;
+  private final Peers others;
   private final Executor completions;
 
   private final Object lock = new Object();
@@ -58,7 +58,7 @@ final class ReadRounds {
   private boolean running;
 
   /// @param leading this member's current leadership; null if it does not lead or is not ready
-  ReadRounds(Supplier<@Nullable Leading> leading, Others others, Executor completions) {
+  ReadRounds(Supplier<@Nullable Leading> leading, Peers others, Executor completions) {
     this.leading = leading;
     this.others = others;
     this.completions = completions;

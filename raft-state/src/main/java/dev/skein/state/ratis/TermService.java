@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Lets members ask each other for the current term on the Raft port, for [ReadRounds]. Connects to
 /// a member at the first request. Thread-safe.
-final class TermService implements ReadRounds.Others, AutoCloseable {
+final class TermService implements ReadRounds.Peers, AutoCloseable {
   static final String NAME = "skein.raft.Terms";
 
   /// The request names the member it is for: another member at its address must not answer.

@@ -116,7 +116,7 @@ public final class Agent implements AutoCloseable {
             blocking,
             new Prober(config.addr(), network::ownNetwork, config.nanoTime()),
             files,
-            TaskRunner.Patience.DEFAULT,
+            TaskRunner.Timeouts.DEFAULT,
             this::taskEvent);
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
     var memory = journal.read();
@@ -192,7 +192,7 @@ public final class Agent implements AutoCloseable {
 
   /// Reports that this node's mesh has no connection left to a draining endpoint.
   public void meshLetGo(String taskId) {
-    post(new AgentEvent.MeshLetGo(taskId));
+    post(new AgentEvent.EndpointDrained(taskId));
   }
 
   /// Reports that a client waits at this node's mesh for a service without a replica.

@@ -144,7 +144,7 @@ public final class AgentCore {
       }
       case AgentEvent.Refused() -> refused = true;
       case AgentEvent.OfTask(var id, var taskEvent) -> ofTask(id, taskEvent, now);
-      case AgentEvent.MeshLetGo(var id) -> {
+      case AgentEvent.EndpointDrained(var id) -> {
         if (mesh.letGo(id) && accepted) {
           sendLetGo(List.of(id));
         }

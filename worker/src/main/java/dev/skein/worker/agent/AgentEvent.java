@@ -20,7 +20,7 @@ public sealed interface AgentEvent {
   record OfTask(String taskId, TaskEvent event) implements AgentEvent {}
 
   /// This node's mesh has no connection left to a draining endpoint.
-  record MeshLetGo(String taskId) implements AgentEvent {}
+  record EndpointDrained(String taskId) implements AgentEvent {}
 
   /// A client waits at this node's mesh for a service without a replica.
   record MeshWaits(String serviceId) implements AgentEvent {}

@@ -20,7 +20,7 @@ public sealed interface TaskEvent {
   record Drained() implements TaskEvent {}
 
   /// Its preparation or start was skipped because the task is no longer wanted.
-  record Spared() implements TaskEvent {}
+  record Skipped() implements TaskEvent {}
 
   /// Its preparation takes a while; `progress` is for the user.
   record Preparing(String progress) implements TaskEvent {}

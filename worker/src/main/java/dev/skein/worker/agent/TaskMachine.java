@@ -122,7 +122,7 @@ public final class TaskMachine {
       case TaskEvent.Assigned(var newer) -> reassign(confirmed(task), newer);
       case TaskEvent.Unassigned() -> confirmed(task).withGone();
       case TaskEvent.Drained() -> task.withDrained();
-      case TaskEvent.Spared() ->
+      case TaskEvent.Skipped() ->
           task.operation() == Operation.PREPARE || task.operation() == Operation.START
               ? task.withOperation(Operation.NONE)
               : task;

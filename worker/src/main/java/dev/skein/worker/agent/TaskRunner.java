@@ -49,11 +49,11 @@ final class TaskRunner {
   /// the same moment would keep a leader from leading.
   static final int STOPS_MAX = 16;
 
-  private final Turns preparations;
-  private final Turns starts;
-  private final Turns removals;
+  private final OperationLimiter preparations;
+  private final OperationLimiter starts;
+  private final OperationLimiter removals;
   private final Semaphore stops = new Semaphore(STOPS_MAX, true);
-  private final Patience patience;
+  private final Timeouts timeouts;
   private final Function<String, @Nullable WorkerTask> tasks;
   private final Map<String, TaskRuntime> runtimes;
   private final TaskNetwork network;
@@ -71,8 +71,8 @@ final class TaskRunner {
   ///
   /// @param operation until its preparation, start or removal counts as hanging
   /// @param stop until it counts as one that ends slowly, with next to no work
-  record Patience(Duration operation, Duration stop) {
-    static final Patience DEFAULT = new Patience(Duration.ofSeconds(10), Duration.ofMillis(50));
+  record Timeouts(Duration operation, Duration stop) {
+    static final Timeouts DEFAULT = new Timeouts(Duration.ofSeconds(10), Duration.ofMillis(50));
   }
 
   /// What was found running: the task as far as the runtime's own notes tell, and its process.
@@ -89,7 +89,7 @@ final class TaskRunner {
       Executor blocking,
       Prober prober,
       TaskFiles files,
-      Patience patience,
+      Timeouts timeouts,
       BiConsumer<String, TaskEvent> events) {
     this.tasks = tasks;
     this.runtimes = Map.copyOf(runtimes);
@@ -98,10 +98,10 @@ final class TaskRunner {
     this.blocking = blocking;
     this.prober = prober;
     this.files = files;
-    this.patience = patience;
-    preparations = new Turns(patience.operation);
-    starts = new Turns(patience.operation);
-    removals = new Turns(patience.operation);
+    this.timeouts = timeouts;
+    preparations = new OperationLimiter(timeouts.operation);
+    starts = new OperationLimiter(timeouts.operation);
+    removals = new OperationLimiter(timeouts.operation);
     this.events = events;
   }
 
@@ -121,14 +121,17 @@ final class TaskRunner {
   }
 
   private void inTurn(
-      Turns turns, WorkerTask task, Runnable operation, Function<String, TaskEvent> failed) {
+      OperationLimiter limiter,
+      WorkerTask task,
+      Runnable operation,
+      Function<String, TaskEvent> failed) {
     try {
-      if (!turns.run(operation)) {
+      if (!limiter.run(operation)) {
         events.accept(
             task.id(),
             failed.apply(
                 "this node's file systems do not answer: %d other tasks wait for them"
-                    .formatted(Turns.HANGING_MAX)));
+                    .formatted(OperationLimiter.HANGING_MAX)));
       }
     } catch (InterruptedException e) {
       // The agent is going away; the next one takes it up.
@@ -143,7 +146,7 @@ final class TaskRunner {
       // The next agent takes it up.
       LOG.debug("task {} is left to the next agent", task.id());
     } else if (now != null && now.isUnwanted()) {
-      events.accept(task.id(), new TaskEvent.Spared());
+      events.accept(task.id(), new TaskEvent.Skipped());
     } else {
       operation.accept(task);
     }
@@ -191,7 +194,7 @@ final class TaskRunner {
     // What follows is not to be interrupted.
     var _ = Thread.interrupted();
     switch (fetch.state()) {
-      case CANCELLED -> events.accept(task.id(), new TaskEvent.Spared());
+      case CANCELLED -> events.accept(task.id(), new TaskEvent.Skipped());
       case FAILED ->
           events.accept(task.id(), new TaskEvent.PrepareFailed(reason(fetch.exceptionNow())));
       case SUCCESS, RUNNING ->
@@ -313,7 +316,7 @@ final class TaskRunner {
     var ended = new CompletableFuture<@Nullable Void>();
     var _ =
         ended
-            .completeOnTimeout(null, patience.stop.toMillis(), TimeUnit.MILLISECONDS)
+            .completeOnTimeout(null, timeouts.stop.toMillis(), TimeUnit.MILLISECONDS)
             .thenRun(stops::release);
     try {
       var runtime = runtime(task);

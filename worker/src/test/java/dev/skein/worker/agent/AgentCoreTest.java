@@ -224,8 +224,8 @@ final class AgentCoreTest {
                                 MeshEndpoint.newBuilder().setTaskId("t1").setDraining(true))));
     accepted("one");
     manager(draining.clone());
-    on(new AgentEvent.MeshLetGo("t1"));
-    on(new AgentEvent.MeshLetGo("t1"));
+    on(new AgentEvent.EndpointDrained("t1"));
+    on(new AgentEvent.EndpointDrained("t1"));
     assertThat(sent().stream().filter(AgentMessage::hasMeshDrained)).hasSize(1);
 
     on(new AgentEvent.Disconnected());
@@ -290,7 +290,7 @@ final class AgentCoreTest {
   void anEndpointThatDoesNotDrainIsNotLetGoOf() {
     accepted("one");
 
-    on(new AgentEvent.MeshLetGo("t1"));
+    on(new AgentEvent.EndpointDrained("t1"));
 
     assertThat(sent()).isEmpty();
   }

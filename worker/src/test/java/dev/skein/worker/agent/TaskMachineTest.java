@@ -355,9 +355,9 @@ final class TaskMachineTest {
         .containsExactly(PREPARE);
 
     var takenBack = task(TASK_STATE_READY, TASK_STATE_SHUTDOWN);
-    var spared = TaskMachine.on(recovered.task(), new TaskEvent.Assigned(takenBack), NOW);
-    assertThat(spared.effects()).isEmpty();
-    assertThat(spared.task().state()).isEqualTo(TASK_STATE_SHUTDOWN);
+    var skipped = TaskMachine.on(recovered.task(), new TaskEvent.Assigned(takenBack), NOW);
+    assertThat(skipped.effects()).isEmpty();
+    assertThat(skipped.task().state()).isEqualTo(TASK_STATE_SHUTDOWN);
 
     var forgotten = TaskMachine.on(recovered.task(), new TaskEvent.Unassigned(), NOW);
     assertThat(forgotten.effects()).containsExactly(REMOVE);
@@ -370,7 +370,7 @@ final class TaskMachineTest {
         on(waiting, new TaskEvent.Assigned(task(TASK_STATE_ASSIGNED, TASK_STATE_SHUTDOWN)));
     assertThat(takenBack.state()).isEqualTo(TASK_STATE_PREPARING);
 
-    assertThat(on(takenBack, new TaskEvent.Spared()).state()).isEqualTo(TASK_STATE_SHUTDOWN);
+    assertThat(on(takenBack, new TaskEvent.Skipped()).state()).isEqualTo(TASK_STATE_SHUTDOWN);
   }
 
   private static WorkerTask published() {

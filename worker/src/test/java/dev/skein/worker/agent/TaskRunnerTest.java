@@ -80,7 +80,7 @@ final class TaskRunnerTest {
         blocking,
         new Prober("127.0.0.1", _ -> Optional.empty(), System::nanoTime),
         new TaskFiles(new MemoryDirectories("runner-test")),
-        new TaskRunner.Patience(operation, stop),
+        new TaskRunner.Timeouts(operation, stop),
         (id, event) -> {
           events.put(id, event);
           told.release();
@@ -91,10 +91,10 @@ final class TaskRunnerTest {
   void onlySoManyBeginAtOnceAndWhoeverIsTakenBackMeanwhileDoesNot() throws Exception {
     try (var blocking = Executors.newVirtualThreadPerTaskExecutor()) {
       var runner = runner(blocking, NEVER, NEVER);
-      for (var i = 0; i < Turns.AT_ONCE_MAX; i++) {
+      for (var i = 0; i < OperationLimiter.AT_ONCE_MAX; i++) {
         runner.run(put("first-" + i), TaskEffect.PREPARE);
       }
-      begun.acquire(Turns.AT_ONCE_MAX);
+      begun.acquire(OperationLimiter.AT_ONCE_MAX);
       for (var i = 0; i < EXTRA; i++) {
         var later = put("later-" + i);
         runner.run(later, TaskEffect.PREPARE);
@@ -102,11 +102,11 @@ final class TaskRunnerTest {
       }
       go.countDown();
 
-      told.acquire(Turns.AT_ONCE_MAX + EXTRA);
+      told.acquire(OperationLimiter.AT_ONCE_MAX + EXTRA);
       assertThat(begun.availablePermits()).isZero();
       assertThat(events.get("first-0")).isEqualTo(new TaskEvent.Prepared());
-      assertThat(events.get("later-0")).isEqualTo(new TaskEvent.Spared());
-      assertThat(events).hasSize(Turns.AT_ONCE_MAX + EXTRA);
+      assertThat(events.get("later-0")).isEqualTo(new TaskEvent.Skipped());
+      assertThat(events).hasSize(OperationLimiter.AT_ONCE_MAX + EXTRA);
     }
   }
 
@@ -124,12 +124,12 @@ final class TaskRunnerTest {
   void whatHangsLetsOthersBeginUntilTooManyHang() throws Exception {
     try (var blocking = Executors.newVirtualThreadPerTaskExecutor()) {
       var runner = runner(blocking, AT_ONCE, NEVER);
-      for (var i = 0; i < Turns.HANGING_MAX; i++) {
+      for (var i = 0; i < OperationLimiter.HANGING_MAX; i++) {
         runner.run(put("hangs-" + i), TaskEffect.PREPARE);
         begun.acquire();
       }
       // Those that began last may still have their turn.
-      for (var i = 0; i < Turns.AT_ONCE_MAX; i++) {
+      for (var i = 0; i < OperationLimiter.AT_ONCE_MAX; i++) {
         runner.run(put("later-" + i), TaskEffect.PREPARE);
       }
       told.acquire();
@@ -139,7 +139,7 @@ final class TaskRunnerTest {
                   "this node's file systems do not answer: 32 other tasks wait for them"));
       go.countDown();
     }
-    assertThat(events).hasSize(Turns.HANGING_MAX + Turns.AT_ONCE_MAX);
+    assertThat(events).hasSize(OperationLimiter.HANGING_MAX + OperationLimiter.AT_ONCE_MAX);
   }
 
   @Test

@@ -14,9 +14,9 @@ import io.netty.channel.epoll.EpollIoOps;
 /// Netty 4.2.17 to at least 4.2.21 takes a socket out of epoll when it waits for no event, and
 /// never puts it back (see netty/netty#16689). The next write that has to wait then breaks the
 /// connection. Here such a socket stays, edge-triggered so that a hang-up wakes the loop only once.
-record LastingEpoll(IoHandler epoll) implements IoHandler {
+record HalfCloseEpoll(IoHandler epoll) implements IoHandler {
   static IoHandlerFactory factory() {
-    return executor -> new LastingEpoll(EpollIoHandler.newFactory().newHandler(executor));
+    return executor -> new HalfCloseEpoll(EpollIoHandler.newFactory().newHandler(executor));
   }
 
   @Override

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 
 /// Asks every node of a manager's own replica for its report: managers directly, so that no quorum
 /// is needed, and workers through the leader.
-final class Survey {
+final class ReportCollector {
   /// Bounds the reports in memory.
   private static final int AT_ONCE = 32;
 
@@ -33,7 +33,7 @@ final class Survey {
   private final Deadline deadline = Deadline.after(ALL_SECONDS, TimeUnit.SECONDS);
 
   /// @param files whether to ask for files instead of findings
-  Survey(ManagerNode manager, NodeTls tls, boolean files) {
+  ReportCollector(ManagerNode manager, NodeTls tls, boolean files) {
     this.manager = manager;
     this.tls = tls;
     this.files = files;
@@ -42,16 +42,16 @@ final class Survey {
   /// One question for each node but this one. Nodes that share a host name get their id appended.
   ///
   /// @param taken this node's label
-  Stream<Supplier<Reply>> questions(String selfId, String taken) {
+  Stream<Supplier<BoundedReport>> questions(String selfId, String taken) {
     var byLabel =
         manager.store().state().nodes().values().stream()
             .filter(node -> !node.getId().equals(selfId))
             .collect(
                 Collectors.groupingBy(
-                    node -> Reply.label(node.getDescription().getHostname()),
+                    node -> BoundedReport.label(node.getDescription().getHostname()),
                     TreeMap::new,
                     Collectors.toList()));
-    var questions = Stream.<Supplier<Reply>>builder();
+    var questions = Stream.<Supplier<BoundedReport>>builder();
     byLabel.forEach(
         (label, nodes) -> {
           var shared = nodes.size() > 1 || label.equals(taken);
@@ -62,13 +62,14 @@ final class Survey {
   }
 
   /// The replies in the order of the questions.
-  static Stream<Reply> replies(Stream<Supplier<Reply>> questions) {
+  static Stream<BoundedReport> replies(Stream<Supplier<BoundedReport>> questions) {
     return questions.gather(Gatherers.mapConcurrent(AT_ONCE, Supplier::get));
   }
 
-  private Reply ask(Node node, String label) {
+  private BoundedReport ask(Node node, String label) {
     if (!node.hasManagerStatus() && !RaftMetrics.hasLeader(manager.raft())) {
-      return new Reply(label, NodeReport.getDefaultInstance(), "only a leader can ask workers");
+      return new BoundedReport(
+          label, NodeReport.getDefaultInstance(), "only a leader can ask workers");
     }
     try (var channels = new ManagerChannels(tls.channelCredentials())) {
       var channel =
@@ -79,10 +80,10 @@ final class Survey {
           ReportsGrpc.newBlockingStub(channel)
               .withDeadline(deadline.minimum(Deadline.after(NODE_SECONDS, TimeUnit.SECONDS)))
               .get(ReportRequest.newBuilder().setNodeId(node.getId()).setFiles(files).build());
-      return new Reply(label, report, "");
+      return new BoundedReport(label, report, "");
     } catch (StatusRuntimeException e) {
       var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return new Reply(
+      return new BoundedReport(
           label,
           NodeReport.getDefaultInstance(),
           old ? "it or the leader runs an older version" : Findings.reason(e));

@@ -32,7 +32,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SurvivorsTest {
+class SurvivingNodesTest {
   private static final Instant NOW = Instant.parse("2026-03-05T12:00:00Z");
 
   private final SecureRandom random = new SecureRandom();
@@ -42,7 +42,7 @@ class SurvivorsTest {
   void aStateThatWasSetAsideCanBeRestoredAfterLeaving(@TempDir Path root) throws IOException {
     var files = managerAt(root);
 
-    Survivors.setAside(files, random);
+    SurvivingNodes.setAside(files, random);
     files.forget();
 
     requireBackup(files, Files.readAllBytes(files.superseded().resolve("passphrase")));
@@ -54,7 +54,7 @@ class SurvivorsTest {
     var key = UnlockKey.generate(random);
     files.identityStore().save(identity().withUnlockKey(key));
 
-    Survivors.setAside(files, random);
+    SurvivingNodes.setAside(files, random);
 
     assertThat(files.superseded().toFile().list()).hasSize(1);
     requireBackup(files, key.text().getBytes(US_ASCII));

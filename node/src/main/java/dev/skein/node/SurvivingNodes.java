@@ -30,11 +30,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Deals with the nodes that outlived a swarm which is restored from a backup. Calls block.
-final class Survivors {
-  private static final Logger LOG = LoggerFactory.getLogger(Survivors.class);
+final class SurvivingNodes {
+  private static final Logger LOG = LoggerFactory.getLogger(SurvivingNodes.class);
   private static final int PROBE_SECONDS = 5;
 
-  private Survivors() {}
+  private SurvivingNodes() {}
 
   /// Refuses a restore beside a running manager: two swarms would compete for the nodes.
   ///

@@ -8,14 +8,14 @@ import java.util.Arrays;
 
 /// Builds bytes for netlink(7): the fields of a C structure and then attributes, or messages. Not
 /// thread-safe.
-final class Body {
+final class NetlinkBuffer {
 
   private static final int NLM_F_REQUEST = 0x1;
   private static final int NLA_F_NESTED = 0x8000;
 
   private ByteBuffer buffer = ByteBuffer.allocate(48).order(ByteOrder.nativeOrder());
 
-  Body octets(int... values) {
+  NetlinkBuffer octets(int... values) {
     for (var value : values) {
       room(1).put((byte) value);
     }
@@ -23,38 +23,38 @@ final class Body {
   }
 
   /// 16 bits in the machine's byte order.
-  Body half(int value) {
+  NetlinkBuffer half(int value) {
     room(Short.BYTES).putShort((short) value);
     return this;
   }
 
   /// 32 bits in the machine's byte order.
-  Body word(int value) {
+  NetlinkBuffer word(int value) {
     room(Integer.BYTES).putInt(value);
     return this;
   }
 
   /// Bytes, padded to whole words.
-  Body padded(byte[] value) {
+  NetlinkBuffer padded(byte[] value) {
     var length = aligned(value.length);
     var end = room(length).position() + length;
     buffer.put(value).position(end);
     return this;
   }
 
-  Body with(int attribute, int value) {
+  NetlinkBuffer with(int attribute, int value) {
     return half(2 * Integer.BYTES).half(attribute).word(value);
   }
 
-  Body with(int attribute, String value) {
+  NetlinkBuffer with(int attribute, String value) {
     return with(attribute, (value + '\0').getBytes(UTF_8));
   }
 
-  Body with(int attribute, Body nested) {
+  NetlinkBuffer with(int attribute, NetlinkBuffer nested) {
     return with(attribute | NLA_F_NESTED, nested.bytes());
   }
 
-  Body with(int attribute, byte[] value) {
+  NetlinkBuffer with(int attribute, byte[] value) {
     var length = Integer.BYTES + value.length;
     if (length > 0xffff) {
       throw new IllegalArgumentException("a netlink attribute of " + length + " bytes is too long");
@@ -63,12 +63,12 @@ final class Body {
   }
 
   /// A number in network byte order, as netfilter wants it.
-  Body number(int attribute, int value) {
+  NetlinkBuffer number(int attribute, int value) {
     return with(attribute, ByteBuffer.allocate(Integer.BYTES).putInt(value).array());
   }
 
   /// A request with its header.
-  Body message(int type, int flags, Body content) {
+  NetlinkBuffer message(int type, int flags, NetlinkBuffer content) {
     word(NetlinkSocket.HEADER_BYTES + content.buffer.position());
     return half(type).half(NLM_F_REQUEST | flags).word(0).word(0).padded(content.bytes());
   }

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /// Runs a few operations on files and processes at once; the others wait in order. An operation
 /// that hangs (on a dead mount or a frozen disk) soon stops blocking the others. Thread-safe.
-final class Turns {
+final class OperationLimiter {
 
   /// Operations at once. More would not end earlier, but take processors from the daemon: a leader
   /// must still lead when it gets thousands of tasks.
@@ -17,11 +17,11 @@ final class Turns {
 
   private final Semaphore turns = new Semaphore(AT_ONCE_MAX, true);
   private final AtomicInteger hanging = new AtomicInteger();
-  private final Duration patience;
+  private final Duration timeout;
 
-  /// @param patience time after which an operation counts as hanging
-  Turns(Duration patience) {
-    this.patience = patience;
+  /// @param timeout time after which an operation counts as hanging
+  OperationLimiter(Duration timeout) {
+    this.timeout = timeout;
   }
 
   /// Runs an operation in its turn and returns when it has ended. Returns false, without running
@@ -36,7 +36,7 @@ final class Turns {
       // Virtual threads share a few platform threads; an operation that hangs in a file system
       // would block one of them.
       thread = Thread.ofPlatform().daemon().name("task-operation").start(operation);
-      if (thread.join(patience)) {
+      if (thread.join(timeout)) {
         return true;
       }
       hanging.incrementAndGet();

@@ -20,9 +20,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /// `skein chaos doctor`
-final class Doctor {
+final class DoctorCommand {
 
-  private Doctor() {}
+  private DoctorCommand() {}
 
   static Leaf leaf() {
     return Leaf.of(

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds the local cluster of `skein dev up`, so that commands reach it without `SKEIN_HOST` on a
 /// machine without a daemon of its own.
-public final class LocalCluster {
-  private LocalCluster() {}
+public final class DevClusterFinder {
+  private DevClusterFinder() {}
 
   /// The directory of the user's local cluster; need not exist.
   public static Path root(Map<String, String> environment) {

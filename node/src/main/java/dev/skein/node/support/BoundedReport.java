@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 ///
 /// @param node its label, unique and safe in a path
 /// @param problem why there is no report; empty if there is one
-record Reply(String node, NodeReport report, String problem) {
+record BoundedReport(String node, NodeReport report, String problem) {
   static final int FINDINGS_MAX = 500;
   static final int LINE_CHARS_MAX = 1000;
   private static final int LABEL_CHARS_MAX = 64;

@@ -11,8 +11,8 @@ import java.util.Map;
 
 /// One address of a published UDP port and its clients. Answers leave from the address that the
 /// client asked, because it accepts no other. Confined to its listener's event loop.
-final class UdpDoor {
-  /// The socket to the replica; clients share the door's socket.
+final class UdpBinding {
+  /// The socket to the replica; clients share the binding's socket.
   private static final int DESCRIPTORS_PER_SESSION = 1;
 
   /// Datagrams read before other sockets get their turn.
@@ -22,22 +22,22 @@ final class UdpDoor {
   private final PacketSocket socket;
   private final Map<InetSocketAddress, UdpSession> sessions = new HashMap<>();
 
-  private UdpDoor(UdpListener listener, PacketSocket socket) {
+  private UdpBinding(UdpListener listener, PacketSocket socket) {
     this.listener = listener;
     this.socket = socket;
   }
 
-  static UdpDoor open(UdpListener listener, InetAddress address) throws IOException {
+  static UdpBinding open(UdpListener listener, InetAddress address) throws IOException {
     var at = new InetSocketAddress(address, listener.key.port());
-    var door = new UdpDoor(listener, listener.loop.transport.packets(at));
+    var binding = new UdpBinding(listener, listener.loop.transport.packets(at));
     listener.descriptors.take(1);
     try {
-      door.socket.register(listener.loop.io, door::receive);
+      binding.socket.register(listener.loop.io, binding::receive);
     } catch (IOException e) {
-      door.close();
+      binding.close();
       throw e;
     }
-    return door;
+    return binding;
   }
 
   /// Closes the socket and its sessions, whose clients could no longer be answered.

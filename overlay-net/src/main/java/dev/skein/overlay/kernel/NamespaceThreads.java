@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 
 /// Runs actions that move their thread into another network namespace. They get platform threads
 /// that do nothing else, and that come home after each action. Thread-safe.
-final class Visits {
+final class NamespaceThreads {
 
   private static final long IDLE_SECONDS = 10;
   private static final Executor THREADS =
@@ -30,7 +30,7 @@ final class Visits {
   /// An open file of this process's namespace; -1 before the first visit.
   private static int home = -1;
 
-  private Visits() {}
+  private NamespaceThreads() {}
 
   static <T> T run(Namespace.Action<T> action) throws IOException {
     var back = home();

@@ -17,7 +17,7 @@ import java.util.Optional;
 /// @param overlay the same for overlay networks
 /// @param encryption the same for encrypted ones
 /// @param wireGuard the program that encrypts; empty if the kernel does
-public record Support(
+public record KernelSupport(
     Optional<String> namespaces,
     Optional<String> overlay,
     Optional<String> encryption,
@@ -37,7 +37,7 @@ public record Support(
   ///
   /// @param wireGuard a program that implements WireGuard in user space; empty for the kernel's,
   ///     or else `wireguard-go`
-  public static Support of(Underlay node, String wireGuard) {
+  public static KernelSupport of(Underlay node, String wireGuard) {
     var namespaces =
         unless("root".equals(System.getProperty("user.name")), "the daemon does not run as root")
             .or(() -> program("ip", "iproute2"))
@@ -62,7 +62,7 @@ public record Support(
                         "WireGuard can't use ::1: advertise another address"))
             .or(() -> program("wg", "wireguard-tools"));
     if (tools.isPresent() || (wireGuard.isEmpty() && link("wireguard", "").isEmpty())) {
-      return new Support(namespaces, overlay, tools, wireGuard);
+      return new KernelSupport(namespaces, overlay, tools, wireGuard);
     }
     var chosen = wireGuard.isEmpty() ? WIREGUARD_GO : wireGuard;
     var encryption =
@@ -71,7 +71,7 @@ public record Support(
             .map(
                 reason ->
                     wireGuard.isEmpty() ? "the kernel has no WireGuard, and " + reason : reason);
-    return new Support(namespaces, overlay, encryption, chosen);
+    return new KernelSupport(namespaces, overlay, encryption, chosen);
   }
 
   private static Optional<String> unless(boolean fine, String reason) {

@@ -25,7 +25,7 @@ import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the checks of this node. One that hangs or fails becomes a finding. Thread-safe.
-final class Examiner {
+final class NodeChecks {
   /// Less than the leader waits for a report.
   static final Duration LIMIT = Duration.ofSeconds(8);
 
@@ -33,8 +33,8 @@ final class Examiner {
   private final Path dataRoot;
   private final InstantSource clock;
   private final LongSupplier nanoTime;
-  private final Attempts<List<Finding>> attempts =
-      new Attempts<>(
+  private final TimedWork<List<Finding>> timed =
+      new TimedWork<>(
           LIMIT,
           (check, reason) ->
               List.of(
@@ -44,7 +44,7 @@ final class Examiner {
                           + reason
                           + ". Look at the node's load, \"dmesg\" and the daemon's log.")));
 
-  Examiner(Monitor monitor, Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
+  NodeChecks(Monitor monitor, Path dataRoot, InstantSource clock, LongSupplier nanoTime) {
     this.monitor = monitor;
     this.dataRoot = dataRoot;
     this.clock = clock;
@@ -77,13 +77,13 @@ final class Examiner {
     checks.put("open files", () -> List.of(MachineChecks.openFiles()));
     checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker));
     if (worker != null) {
-      checks.put("agent", () -> monitor.liveness().stream().map(Examiner::finding).toList());
+      checks.put("agent", () -> monitor.liveness().stream().map(NodeChecks::finding).toList());
       checks.put(
           "image space",
           () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
       checks.put("overlay traffic", () -> overlay(worker));
     }
-    return attempts.run(checks).stream().flatMap(List::stream).toList();
+    return timed.run(checks).stream().flatMap(List::stream).toList();
   }
 
   private static Finding finding(Monitor.Check check) {

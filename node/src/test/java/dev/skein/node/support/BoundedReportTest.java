@@ -10,11 +10,11 @@ import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
 /// The reports of nodes that lie.
-class ReplyTest {
+class BoundedReportTest {
   @Test
   void aNodeSpeaksOnlyOfItselfAndAnEmptyReportIsAFailure() {
     var report = NodeReport.newBuilder().addFindings(Findings.about("m1", ok("disk", "fine")));
-    assertThat(new Reply("w1", report.build(), "").findings())
+    assertThat(new BoundedReport("w1", report.build(), "").findings())
         .extracting(each -> each.getNode() + " " + each.getCheck() + " " + each.getPassed())
         .containsExactly("w1 daemon false");
   }
@@ -23,14 +23,14 @@ class ReplyTest {
   void findingsAreFewShortAndPrintableAndFailuresSurviveTheCut() {
     var report =
         NodeReport.newBuilder()
-            .addAllFindings(Collections.nCopies(Reply.FINDINGS_MAX, ok("a", "b")))
+            .addAllFindings(Collections.nCopies(BoundedReport.FINDINGS_MAX, ok("a", "b")))
             .addFindings(failure("disk\nok", "\u001b[2J".repeat(1000)));
-    var findings = new Reply("w1", report.build(), "").findings();
+    var findings = new BoundedReport("w1", report.build(), "").findings();
 
-    assertThat(findings).hasSize(Reply.FINDINGS_MAX + 1);
+    assertThat(findings).hasSize(BoundedReport.FINDINGS_MAX + 1);
     assertThat(findings.getFirst().getCheck()).isEqualTo("disk ok");
     assertThat(findings.getFirst().getDetail())
-        .hasSize(Reply.LINE_CHARS_MAX)
+        .hasSize(BoundedReport.LINE_CHARS_MAX)
         .doesNotContain("\u001b");
   }
 
@@ -39,7 +39,7 @@ class ReplyTest {
     var report = NodeReport.newBuilder();
     report.addFilesBuilder().setName("../m1/daemon.log").setText("forged");
     report.addFilesBuilder().setName(NodeFiles.LOG).setText("x".repeat(NodeFiles.BYTES_MAX + 1));
-    var files = new Reply(Reply.label("../m1"), report.build(), "").files();
+    var files = new BoundedReport(BoundedReport.label("../m1"), report.build(), "").files();
 
     assertThat(files)
         .extracting(BundleFile::getName)

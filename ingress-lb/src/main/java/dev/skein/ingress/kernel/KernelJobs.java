@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Runs the mesh's work on the kernel, and logs when a part begins and ceases to fail. Thread-safe.
-final class Chores implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(Chores.class);
+final class KernelJobs implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(KernelJobs.class);
 
   /// One each for probes, sweeps and repairs.
   private static final int THREADS = 3;
@@ -34,7 +34,7 @@ final class Chores implements AutoCloseable {
           Thread.ofPlatform().name("skein-mesh-kernel-", 1).daemon().factory(),
           new ThreadPoolExecutor.DiscardPolicy());
 
-  Chores(LongSupplier nanoTime) {
+  KernelJobs(LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
     threads.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
   }

@@ -5,19 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-class ChoresTest {
+class KernelJobsTest {
   @Test
   void aFailureLastsUntilTheSameChoreSucceeds() {
-    try (var chores = new Chores(() -> 0)) {
-      chores.attempt(
+    try (var jobs = new KernelJobs(() -> 0)) {
+      jobs.attempt(
           "write",
           () -> {
             throw new IOException("no nft");
           });
-      chores.attempt("probe", () -> {});
-      assertThat(chores.failure("write")).isEqualTo("no nft");
-      chores.attempt("write", () -> {});
-      assertThat(chores.failure("write")).isNull();
+      jobs.attempt("probe", () -> {});
+      assertThat(jobs.failure("write")).isEqualTo("no nft");
+      jobs.attempt("write", () -> {});
+      assertThat(jobs.failure("write")).isNull();
     }
   }
 }

@@ -17,13 +17,13 @@ import java.util.function.BiFunction;
 
 /// Runs work that may hang for ever, such as a write to a frozen disk. Callers share the work that
 /// is under way, so each name costs one thread at most. Thread-safe.
-final class Attempts<T> {
+final class TimedWork<T> {
   private final Map<String, Future<T>> running = new ConcurrentHashMap<>();
   private final Duration limit;
   private final BiFunction<String, String, T> otherwise;
 
   /// @param otherwise the result of work that fails or is late, from its name and the reason
-  Attempts(Duration limit, BiFunction<String, String, T> otherwise) {
+  TimedWork(Duration limit, BiFunction<String, String, T> otherwise) {
     this.limit = limit;
     this.otherwise = otherwise;
   }

@@ -17,11 +17,11 @@ import java.util.stream.Stream;
 
 /// The words of `ip`, `bridge` and `nft`. Text from outside enters a command only through here;
 /// invalid text gives an [IllegalArgumentException].
-final class Words {
+final class CommandWords {
 
   private static final Pattern NAME = Pattern.compile("\\w[\\w.-]{0,63}");
 
-  private Words() {}
+  private CommandWords() {}
 
   /// An id that is safe in a command and as a file's name.
   static String name(String id) {

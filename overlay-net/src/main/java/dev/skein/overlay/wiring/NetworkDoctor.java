@@ -22,7 +22,7 @@ import java.util.function.Supplier;
 
 /// Finds out why a node's networks don't work. It tests the real way: from a task here it sends a
 /// small and a full datagram to a closed port of a task on each other node, whose kernel answers.
-public final class Doctor {
+public final class NetworkDoctor {
 
   /// Above the ephemeral ports, so very likely closed.
   static final int CLOSED_PORT = 61_054;
@@ -36,13 +36,13 @@ public final class Doctor {
   private final NetworkTable table;
 
   /// A doctor for the networks in a table.
-  public Doctor(Underlay node, NetworkTable table) {
+  public NetworkDoctor(Underlay node, NetworkTable table) {
     this.node = node;
     this.table = table;
   }
 
   /// Runs all checks. A node that does not answer costs three seconds.
-  public Diagnosis examine(Support support, Fabric fabric) {
+  public Diagnosis examine(KernelSupport support, Fabric fabric) {
     var diagnosis = Diagnosis.newBuilder();
     diagnosis.addFindings(
         finding(
@@ -96,7 +96,8 @@ public final class Doctor {
 
   private Optional<String> fault(Sandbox from, Network network, NetworkEndpoint to, int mtu)
       throws IOException {
-    if (!Words.family(Words.address(to.getNodeAddr())).equals(Words.family(node.dataAddress()))) {
+    if (!CommandWords.family(CommandWords.address(to.getNodeAddr()))
+        .equals(CommandWords.family(node.dataAddress()))) {
       return Optional.of("the two nodes have different IP versions: set --data-path-addr");
     }
     for (var id : List.of(node.nodeId(), to.getNodeId())) {
@@ -109,7 +110,7 @@ public final class Doctor {
                 .formatted(peer.getHostname(), peer.getAddr()));
       }
     }
-    var target = new InetSocketAddress(Words.address(to.getAddresses(0)), CLOSED_PORT);
+    var target = new InetSocketAddress(CommandWords.address(to.getAddresses(0)), CLOSED_PORT);
     if (!answers(from, target, 1)) {
       return Optional.of(
           "no answer: open UDP port %d between %s and %s in both directions, in every firewall"

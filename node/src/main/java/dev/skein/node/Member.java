@@ -168,7 +168,7 @@ final class Member implements AutoCloseable {
     // A demotion that a crash interrupted leaves state without a manager.
     var abandoned = !certified && hasLeftGroup() && manager.hasKeys();
     if (abandoned || group.isSuperseded() || (manager.running() != null && dismissed)) {
-      LOG.info("this node is no manager any more");
+      LOG.info("this node is no longer a manager");
       manager.retire();
       if (certified || identityStore.unlockKey() != null) {
         renewer.renewNow();

@@ -76,7 +76,7 @@ record Call(Path pipe, Path process, int wordCount, boolean terminal) {
     send(DECLINED);
   }
 
-  /// Whether a socket's path means the same to the caller, who may open just what we may.
+  /// Whether the caller sees the same paths as this process, and has the same rights.
   private boolean hasOurRights() throws IOException {
     for (String view : List.of("ns/mnt", "ns/user", "root")) {
       if (!Files.isSameFile(process.resolve(view), SELF.resolve(view))) {

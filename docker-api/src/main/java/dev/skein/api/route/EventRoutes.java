@@ -86,7 +86,7 @@ final class EventRoutes {
         "application/json", request.isDockers() ? withContainers(events.build(), swarm) : swarm);
   }
 
-  /// Adds the events of this node's containers. Who wants only these doesn't depend on a leader.
+  /// Adds the events of this node's containers. These alone need no leader.
   private Response.Body withContainers(EventsRequest events, Response.Body swarm)
       throws StatusException, InterruptedException {
     var local = node.local();

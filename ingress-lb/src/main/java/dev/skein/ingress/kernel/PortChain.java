@@ -58,7 +58,7 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
             .filter(each -> hasNamespace(each) && reach.apply(each) == Reach.REACHED)
             .toList();
     if (port.protocol() == Protocol.PROTOCOL_SCTP) {
-      // No proxy stands behind it, so a silent node is better than none.
+      // SCTP has no proxy to fall back on: use unreachable nodes if none answers.
       return reached.isEmpty() ? ready.stream().filter(PortChain::hasNamespace).toList() : reached;
     }
     var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();

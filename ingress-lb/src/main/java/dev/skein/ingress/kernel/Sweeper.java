@@ -20,13 +20,13 @@ import java.util.stream.Collectors;
 ///
 /// Thread-safe; one thread sweeps. Its lock is never held while a program runs.
 final class Sweeper {
-  /// How far the drain of a task is that the proxy has let go.
+  /// The drain stage of a task that the proxy has released.
   private enum Drain {
     /// The kernel's rules may still choose the task.
     CHOSEN,
     /// It gets no new connections.
     CLOSED,
-    /// It has got none since the last sweep began.
+    /// It has had no new connection since the last sweep began.
     SWEPT
   }
 

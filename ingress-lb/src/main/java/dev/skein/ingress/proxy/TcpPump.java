@@ -69,8 +69,8 @@ record TcpPump(TcpRelay relay, RelaySide client, RelaySide server) {
         finish(to, from);
         return;
       }
-      // A short read has emptied the socket, and new bytes bring an event. Only an end that was
-      // announced with these bytes brings none.
+      // After a short read the socket is empty: wait for the next event. None comes if the peer
+      // has already closed.
       from.readable = count > 0 && (count == asked || from.hangup);
       if (count > 0) {
         from.bytesRead.add(count);

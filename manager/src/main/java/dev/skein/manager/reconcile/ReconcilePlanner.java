@@ -30,7 +30,7 @@ import java.util.TreeSet;
 /// and update planners handle the tasks within a slot, and [RunPlanner] decides when a job runs.
 ///
 /// A round fills and gives up a bounded number of slots, shared among the services, and leaves the
-/// rest to the next. While [#WAITING_MAX] tasks wait for a node, hardly any more are created:
+/// rest to the next. While [#WAITING_MAX] tasks wait for a node, few new ones are created:
 /// replicas that the cluster has no room for cost the managers nothing.
 public final class ReconcilePlanner implements Planner {
   /// Tasks created per round: some hundred milliseconds of work for a service with 100,000 tasks,

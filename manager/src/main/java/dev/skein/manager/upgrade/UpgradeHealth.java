@@ -40,7 +40,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
         && !away.isEmpty()
         && managers.size() - away.size() - 1 <= managers.size() / 2) {
       return Optional.of(
-          "the quorum needs it while these managers are unreachable: " + String.join(", ", away));
+          "restarting it would lose the quorum; unreachable managers: " + String.join(", ", away));
     }
     return replicas()
         .map(Task::getServiceId)

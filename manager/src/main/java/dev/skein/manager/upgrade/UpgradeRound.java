@@ -95,7 +95,7 @@ record UpgradeRound(
                   refusals.stream().limit(REFUSALS_SHOWN).collect(Collectors.joining())));
     }
     if (!next.getDigest().isEmpty()) {
-      // A manager's word counts before a worker's.
+      // Prefer the version that a manager reports.
       waiting().stream().max(order()).ifPresent(node -> next.setVersion(report(node).getVersion()));
     }
     return next.setState(UPGRADE_STATE_ROLLING);
@@ -166,7 +166,8 @@ record UpgradeRound(
           "Stopped: node %s was removed during its upgrade.".formatted(step.getNodeId()));
     }
     var report = report(node);
-    // The feature level follows the stored description, so that must be the reporting daemon's.
+    // Wait until the stored description shows the reported version: the feature level depends on
+    // it.
     var present = UpgradeHealth.isReady(node) && report.getRunning().equals(Upgrades.version(node));
     if (present && report.getStage() == UPGRADE_STAGE_FAILED) {
       var seen = upgrade().getRegression().isEmpty() ? "" : upgrade().getRegression() + "; ";
@@ -192,7 +193,7 @@ record UpgradeRound(
     return present ? judge(node) : saying(node, "waiting for its daemon");
   }
 
-  /// Lasting trouble needs no verdict: the node goes back when its time is over.
+  /// An unhealthy node needs no verdict: it rolls back by itself at the timeout.
   private Upgrade.Builder judge(Node node) {
     var health = new UpgradeHealth(state, reachable, node);
     var lost = health.lostTask(upgrade().getBaseline());

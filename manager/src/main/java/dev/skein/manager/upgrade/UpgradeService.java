@@ -195,7 +195,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     return text.substring(0, Math.min(text.length(), charsMax)).replaceAll("\\p{C}", " ");
   }
 
-  /// Its times begin anew with each leader, which can only lengthen a wait.
+  /// A new leader restarts these timers, so a wait can only grow.
   private final class Driver implements Runnable {
     private Upgrade seen = Upgrade.getDefaultInstance();
     private Instant steppedAt = config.steadyClock().instant();

@@ -105,7 +105,7 @@ class UpgradeRoundTest {
   void anUnreachableManagerHoldsManagersButNoWorker() {
     reachable.remove("c");
     succeed("w");
-    assertThat(after(LONG)).startsWith("Stopped before b: the quorum needs it");
+    assertThat(after(LONG)).startsWith("Stopped before b: restarting it would lose the quorum");
   }
 
   @Test

@@ -25,7 +25,7 @@ final class ClusterChecks {
   private static final int NAMES_MAX = 10;
   private static final Duration BACKUP_LATE = Duration.ofMinutes(15);
 
-  /// A weekly schedule passes.
+  /// Long enough for weekly backups.
   private static final Duration BACKUP_OLD = Duration.ofDays(8);
 
   private ClusterChecks() {}

@@ -45,7 +45,7 @@ record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String 
     }
   }
 
-  /// The manager read its clock at some time during the call, so a slow call is no difference.
+  /// The manager read its clock at some time during the call, so the call's duration is not skew.
   static Duration ahead(Instant before, Instant theirs, Instant after) {
     if (theirs.isBefore(before)) {
       return Duration.between(theirs, before);

@@ -18,8 +18,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 
-/// Asks every node of a manager's own replica for its report: managers directly, so that no quorum
-/// is needed, and workers through the leader.
+/// Collects a report from every node in this manager's own state: managers directly, so that no
+/// quorum is needed, and workers through the leader.
 final class ReportCollector {
   /// Bounds the reports in memory.
   private static final int AT_ONCE = 32;

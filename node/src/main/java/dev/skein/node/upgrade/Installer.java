@@ -194,7 +194,7 @@ public final class Installer {
     var script = script("install").inheritIO();
     script.command().add(Long.toString(order.getTrialSeconds()));
     script.command().addAll(daemonArguments());
-    // First without the number, so that no crash leads to a second installation.
+    // Create the pid file first, so that a crash can't cause a second installation.
     write("pid", "");
     write("pid", Long.toString(Priority.start(script).pid()));
   }

@@ -11,7 +11,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /// Runs actions that move their thread into another network namespace. They get platform threads
-/// that do nothing else, and that come home after each action. Thread-safe.
+/// that do nothing else, and return to the daemon's namespace after each action. Thread-safe.
 final class NamespaceThreads {
 
   private static final long IDLE_SECONDS = 10;

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 ///
 /// The kernel forwards at any `ip_forward` but 0. We write 2, so the value tells every daemon of
 /// the host, also after a crash, that only Skein wants forwarding; a table then drops all other
-/// routed traffic. Whoever writes 1, before or after us, wants a router and gets one.
+/// routed traffic. If another program writes 1, before or after Skein, the host routes freely.
 public final class Router {
 
   private static final Path SETTING = Path.of("/proc/sys/net/ipv4/ip_forward");

@@ -34,7 +34,7 @@ final class Problems {
     }
   }
 
-  /// Forgets the parts whose names begin so.
+  /// Clears the problems of all parts whose names have this prefix.
   void forget(String prefix) {
     byPart.keySet().removeIf(part -> part.startsWith(prefix));
   }

@@ -152,7 +152,7 @@ public final class Agent implements AutoCloseable {
         });
   }
 
-  /// Sets who answers the leader's invitations to run a command. It must not block. Call this
+  /// Sets the handler for the leader's requests to run a command. It must not block. Call this
   /// before [#start].
   public void onExec(BiConsumer<String, Channel> handler) {
     invitations = handler;
@@ -163,7 +163,8 @@ public final class Agent implements AutoCloseable {
     nodeListeners = nodeListeners.andThen(another);
   }
 
-  /// Sets who hears that a task's health has changed. It must not block. Call this before [#start].
+  /// Sets the listener for changes of a task's health. It must not block. Call this before
+  /// [#start].
   public void onHealth(BiConsumer<String, HealthState> handler) {
     healthListener = handler;
   }

@@ -70,7 +70,7 @@ final class TaskRunner {
   /// How long one task may keep others waiting.
   ///
   /// @param operation until its preparation, start or removal counts as hanging
-  /// @param stop until it counts as one that ends slowly, with next to no work
+  /// @param stop until its stop counts as slow; a slow stop only waits, so the next may begin
   record Timeouts(Duration operation, Duration stop) {
     static final Timeouts DEFAULT = new Timeouts(Duration.ofSeconds(10), Duration.ofMillis(50));
   }
@@ -139,7 +139,7 @@ final class TaskRunner {
     }
   }
 
-  /// Does not begin what is not wanted any more by now.
+  /// Skips the operation if the task is no longer wanted.
   private void ifWanted(WorkerTask task, Consumer<WorkerTask> operation) {
     var now = tasks.apply(task.id());
     if (closed) {
@@ -320,7 +320,7 @@ final class TaskRunner {
             .thenRun(stops::release);
     try {
       var runtime = runtime(task);
-      // Its exit is what the watcher hears as well; whoever comes first is taken.
+      // The watcher reports this exit too; the first report counts.
       var _ =
           runtime
               .stop(task.id(), signalFor(task), task.stopGrace())

@@ -56,7 +56,7 @@ final class ContainerEvents {
     readers.forEach(reader -> reader.accept(event));
   }
 
-  /// Tells only those who wait for the container what an earlier daemon has published already.
+  /// Repeats an earlier daemon's event, only to the container's waiters.
   synchronized void repeat(ContainerInfo container, String action, Map<String, String> details) {
     waiters.forEach(waiter -> waiter.accept(event(container, action, details)));
   }

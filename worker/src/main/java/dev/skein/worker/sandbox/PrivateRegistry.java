@@ -40,7 +40,7 @@ public final class PrivateRegistry implements AutoCloseable {
   private final Server server;
 
   /// @param directory for the registry's files
-  /// @param locked whether only those may use it who log in
+  /// @param locked whether it requires a login
   public PrivateRegistry(Path directory, boolean locked) throws IOException {
     this.directory = Files.createDirectories(directory);
     this.locked = locked;

@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 public final class StagedMounts implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StagedMounts.class);
 
-  /// Outside the data root, so that whoever deletes that can't reach a server's files.
+  /// Outside the data root, so that deleting the data root can't reach a server's files.
   private static final Path BASE = Path.of("/run");
 
   /// A bind mount loses these when runc sets other flags.

@@ -64,7 +64,7 @@ public final class ContainerRuntime implements TaskRuntime {
 
   private final Path tasksDirectory;
 
-  /// Names the containerd that has this daemon's containers, for whoever looks for them later.
+  /// Names the containerd that has this daemon's containers, so that they can be found later.
   private final Path socketNote;
 
   private final String daemonId;

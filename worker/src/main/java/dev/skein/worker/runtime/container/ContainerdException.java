@@ -13,7 +13,7 @@ final class ContainerdException extends IOException {
 
   ContainerdException(String method, StatusRuntimeException cause) {
     super(reason(method, cause.getStatus()), cause);
-    // Whoever notices the end of the time first names it: this side, or containerd's shim.
+    // A timeout may come from this client or from containerd's shim.
     code =
         String.valueOf(getMessage()).contains("context deadline exceeded")
             ? Status.Code.DEADLINE_EXCEEDED

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 final class ImageInventory {
   private static final Logger LOG = LoggerFactory.getLogger(ImageInventory.class);
 
-  /// Under disk pressure an image stays this long, so that whoever pulled it can use it. This and
+  /// Under disk pressure an image stays this long, so that it can be used after its pull. This and
   /// the margin are kubelet's.
   private static final Duration AGE_MIN = Duration.ofMinutes(2);
   private static final int MARGIN_PERCENT = 5;

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The images of this node. Whoever asks for one waits until it is here; however many wait for the
-/// same, it is pulled once. Thread-safe.
+/// The images of this node. Callers wait until their image is here; callers of the same
+/// image share one pull. Thread-safe.
 final class ImageStore {
 
   private static final Logger LOG = LoggerFactory.getLogger(ImageStore.class);
@@ -51,7 +51,7 @@ final class ImageStore {
     return records;
   }
 
-  /// Somebody who waits for an image.
+  /// A caller that waits for an image.
   ///
   /// @param login asked only when the registry wants one; may block
   /// @param progress told now and then how far the pull is, on any thread
@@ -82,7 +82,7 @@ final class ImageStore {
   }
 
   /// The image, unpacked. A tag is looked up at the registry each time; a digest that is here costs
-  /// no call to it. Whoever is interrupted waits no longer; the last one ends the pull.
+  /// no call to it. An interrupted caller stops waiting; the last one cancels the pull.
   ///
   /// @throws IOException with the reason for the user
   Image current(ImageName name, Waiter waiter) throws IOException {

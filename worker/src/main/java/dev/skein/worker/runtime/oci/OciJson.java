@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.Objects;
 
-/// The material of a specification.
+/// The fixed parts and JSON builders of OCI runtime specs.
 public final class OciJson {
 
   private static final JsonObject FIXED =

@@ -3,6 +3,8 @@ package dev.skein.model;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.EndpointMode;
+import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.NodeSpec;
@@ -63,6 +65,9 @@ public final class Defaults {
 
   public static final String LISTEN_ADDRESS = "0.0.0.0:" + RPC_PORT;
 
+  /// The runtime of a task that names none.
+  public static final String CONTAINER_RUNTIME = "container";
+
   /// The runtime of host processes, and the placeholder image that selects it.
   public static final String PROCESS_RUNTIME = "process";
 
@@ -86,6 +91,18 @@ public final class Defaults {
             && restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY
         ? policy.toBuilder().setCondition(RestartCondition.RESTART_CONDITION_ON_FAILURE).build()
         : policy;
+  }
+
+  /// The name of the runtime that runs the task.
+  public static String runtime(TaskSpec spec) {
+    return spec.getRuntime().isEmpty() ? CONTAINER_RUNTIME : spec.getRuntime();
+  }
+
+  /// The spec with a virtual IP, unless it asks for another mode.
+  public static EndpointSpec endpoint(EndpointSpec spec) {
+    return spec.getMode() == EndpointMode.ENDPOINT_MODE_UNSPECIFIED
+        ? spec.toBuilder().setMode(EndpointMode.ENDPOINT_MODE_VIP).build()
+        : spec;
   }
 
   public static Duration restartDelay(RestartPolicy policy) {

@@ -3,7 +3,6 @@ package dev.skein.api.route;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.ServiceSpec;
@@ -28,11 +27,7 @@ final class SpecDefaults {
     if (Defaults.hasHealthcheck(container.build())) {
       container.setHealthcheck(Defaults.healthcheck(container.getHealthcheck()));
     }
-    var endpoint = filled.getEndpointSpecBuilder();
-    if (endpoint.getMode() == EndpointMode.ENDPOINT_MODE_UNSPECIFIED) {
-      endpoint.setMode(EndpointMode.ENDPOINT_MODE_VIP);
-    }
-    return filled.build();
+    return filled.setEndpointSpec(Defaults.endpoint(spec.getEndpointSpec())).build();
   }
 
   private static UpdateConfig inserted(UpdateConfig config, FailureAction action) {

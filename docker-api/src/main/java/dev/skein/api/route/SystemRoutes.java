@@ -8,6 +8,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.LocalNodeInfo;
 import java.time.InstantSource;
@@ -19,7 +20,8 @@ import java.util.Set;
 /// `/_ping`, `/version` and `/info`: the daemon and its machine, in or out of a swarm.
 final class SystemRoutes {
   /// The capabilities that are task runtimes.
-  private static final Set<String> RUNTIMES = Set.of("process", "container");
+  private static final Set<String> RUNTIMES =
+      Set.of(Defaults.PROCESS_RUNTIME, Defaults.CONTAINER_RUNTIME);
 
   /// Portainer's forms offer only these.
   private static final Map<String, List<String>> DRIVERS =

@@ -3,8 +3,8 @@ package dev.skein.manager.control;
 import com.google.protobuf.Message;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.plan.Slot;
-import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.schedule.ServiceRevisions;
+import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Filter;
@@ -13,7 +13,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
@@ -73,7 +72,8 @@ final class ObjectFilter {
             && filters.prefixIgnoringCase("name", service.getSpec().getName())
             && filters.labels("label", service.getSpec().getLabelsMap())
             && (modes.isEmpty() || modes.contains(Mode.of(service.getSpec())))
-            && filters.any("runtime", runtime(service.getSpec().getTaskTemplate()), String::equals);
+            && filters.any(
+                "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals);
   }
 
   /// Only `dangling` needs the state. Each daemon applies the other filters itself, because workers
@@ -142,7 +142,7 @@ final class ObjectFilter {
               && (desired.isEmpty() || desired.contains(ObjectView.desired(task)))
               && filters.labels("label", service.getSpec().getLabelsMap())
               && filters.any(
-                  "runtime", runtime(service.getSpec().getTaskTemplate()), String::equals)
+                  "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals)
               && (anyAge
                   || revisions
                           .computeIfAbsent(service.getId(), id -> new ServiceRevisions(service))
@@ -161,9 +161,5 @@ final class ObjectFilter {
       return state.tasksOfNode(nodes.iterator().next());
     }
     return state.tasks().values();
-  }
-
-  private static String runtime(TaskSpec spec) {
-    return spec.getRuntime().isEmpty() ? TaskContent.CONTAINER : spec.getRuntime();
   }
 }

@@ -56,7 +56,7 @@ final class ServiceNetworks {
     var task = spec.getTaskTemplate();
     var onHost =
         task.getNetworksCount() == 0
-            ? task.getRuntime().equals(TaskContent.PROCESS)
+            ? TaskContent.isProcess(task)
             : Networks.joins(task, Networks.HOST);
     for (var port : spec.getEndpointSpec().getPortsList()) {
       if (onHost && port.getProtocol() == Protocol.PROTOCOL_SCTP && !Endpoints.isHostMode(port)) {

@@ -35,13 +35,13 @@ final class TaskSpecRules {
 
   /// @throws Rejection naming the first problem
   static void check(TaskSpec spec) throws Rejection {
-    switch (spec.getRuntime()) {
-      case TaskContent.PROCESS -> checkProcess(spec.getContainerSpec());
-      case "", TaskContent.CONTAINER -> checkImage(spec.getContainerSpec().getImage());
+    switch (Defaults.runtime(spec)) {
+      case Defaults.PROCESS_RUNTIME -> checkProcess(spec.getContainerSpec());
+      case Defaults.CONTAINER_RUNTIME -> checkImage(spec.getContainerSpec().getImage());
       default ->
           throw invalid(
               "TaskSpec: unknown runtime '%s': use %s or %s",
-              spec.getRuntime(), TaskContent.PROCESS, TaskContent.CONTAINER);
+              spec.getRuntime(), Defaults.PROCESS_RUNTIME, Defaults.CONTAINER_RUNTIME);
     }
     checkContainer(spec.getContainerSpec(), TaskContent.isProcess(spec));
     checkResources(spec.getResources());

@@ -4,7 +4,6 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
-import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
@@ -38,17 +37,11 @@ import java.util.function.Function;
 /// | a default written out, the order of variables, mounts, ulimits or hosts | no |
 /// | the service's labels, replicas, update and rollback configuration | no |
 public final class TaskContent {
-  /// The runtime of tasks that are host processes.
-  public static final String PROCESS = Defaults.PROCESS_RUNTIME;
-
-  /// The default runtime.
-  public static final String CONTAINER = "container";
-
   private TaskContent() {}
 
   /// Whether tasks of the spec are host processes rather than containers.
   public static boolean isProcess(TaskSpec spec) {
-    return spec.getRuntime().equals(PROCESS);
+    return spec.getRuntime().equals(Defaults.PROCESS_RUNTIME);
   }
 
   /// Whether tasks of both revisions are the same, apart from their placement.
@@ -84,7 +77,7 @@ public final class TaskContent {
             spec.getNetworksList().stream()
                 .sorted(Comparator.comparing(NetworkAttachmentConfig::getTarget))
                 .toList())
-        .setRuntime(isProcess ? PROCESS : CONTAINER)
+        .setRuntime(isProcess ? Defaults.PROCESS_RUNTIME : Defaults.CONTAINER_RUNTIME)
         .setContainerSpec(
             isProcess ? process(spec.getContainerSpec()) : container(spec.getContainerSpec()))
         .setResources(content(spec.getResources()))
@@ -167,10 +160,7 @@ public final class TaskContent {
   }
 
   private static EndpointSpec content(EndpointSpec endpoint) {
-    var content = endpoint.toBuilder().clearPorts();
-    if (endpoint.getMode() == EndpointMode.ENDPOINT_MODE_UNSPECIFIED) {
-      content.setMode(EndpointMode.ENDPOINT_MODE_VIP);
-    }
+    var content = Defaults.endpoint(endpoint).toBuilder().clearPorts();
     for (var port : endpoint.getPortsList()) {
       content.addPorts(content(port));
     }

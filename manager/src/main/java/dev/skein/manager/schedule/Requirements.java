@@ -1,7 +1,7 @@
 package dev.skein.manager.schedule;
 
-import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.volume.VolumeHomes;
+import dev.skein.model.Defaults;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
@@ -52,7 +52,7 @@ public record Requirements(
     var task = revision.getTask();
     var placement = task.getPlacement();
     return new Requirements(
-        task.getRuntime().isEmpty() ? TaskContent.CONTAINER : task.getRuntime(),
+        Defaults.runtime(task),
         constraints(placement.getConstraintsList()),
         placement.getPlatformsList(),
         task.getResources().getReservations(),

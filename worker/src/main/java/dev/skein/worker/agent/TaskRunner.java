@@ -1,6 +1,7 @@
 package dev.skein.worker.agent;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.skein.model.Defaults;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
@@ -159,17 +160,15 @@ final class TaskRunner {
 
   /// The runtime of a task, or null when the node has none of that name.
   @Nullable TaskRuntime runtimeOf(WorkerTask task) {
-    var name = task.spec().getRuntime();
-    return runtimes.get(name.isEmpty() ? "container" : name);
+    return runtimes.get(Defaults.runtime(task.spec()));
   }
 
   private TaskRuntime runtime(WorkerTask task) throws RuntimeRejection {
     var runtime = runtimeOf(task);
     if (runtime == null) {
-      var name = task.spec().getRuntime();
       throw new RuntimeRejection(
           "this node has no runtime \"%s\"; it has %s"
-              .formatted(name.isEmpty() ? "container" : name, runtimes.keySet()));
+              .formatted(Defaults.runtime(task.spec()), runtimes.keySet()));
     }
     return runtime;
   }

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
+import dev.skein.model.Defaults;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.disk.CheckedFile;
@@ -58,7 +59,7 @@ import org.slf4j.LoggerFactory;
 public final class ContainerRuntime implements TaskRuntime {
 
   /// The runtime's name in task templates.
-  public static final String NAME = "container";
+  public static final String NAME = Defaults.CONTAINER_RUNTIME;
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerRuntime.class);
 

@@ -7,7 +7,8 @@ finish() {
   rm -rf "$work"
 }
 trap finish EXIT
-network=127.89.$(($$ / 200 % 200))
+# Builds that start together have close process ids, and need different addresses.
+network=127.89.$(($$ % 256))
 
 # daemon NAME [FLAG...]: runs a daemon of the training cluster.
 daemon() {

@@ -10,16 +10,13 @@ import org.jspecify.annotations.Nullable;
 /// @param next index that the next entry will get
 record LogEnds(long stored, long next) {
 
-  /// Null once the log is closed. Ratis may close it at any moment, when the member stops or was
-  /// removed, so callers must expect null even from a running member.
+  /// Null once the log is closed. Ratis may close it at any moment: when the member stops, was
+  /// removed, or could not store an entry. Callers must expect null even from a running member.
   static @Nullable LogEnds of(RaftServer.Division division) {
     RaftLog log = division.getRaftLog();
     try {
       return new LogEnds(log.getFlushIndex(), log.getNextIndex());
     } catch (IllegalStateException closed) {
-      if (division.getInfo().isAlive()) {
-        throw closed;
-      }
       return null;
     }
   }

@@ -94,14 +94,11 @@ final class MemberWatch implements AutoCloseable {
   /// @return whether to keep watching
   private boolean look(long now) {
     leadership.check();
-    if (!division.getInfo().isAlive() && server.getLifeCycleState() == LifeCycle.State.RUNNING) {
-      return stopped(now);
+    LogEnds log = LogEnds.of(division);
+    if (log == null || !division.getInfo().isAlive()) {
+      return server.getLifeCycleState() != LifeCycle.State.RUNNING || stopped(now);
     }
     lastAliveNanos = now;
-    LogEnds log = LogEnds.of(division);
-    if (log == null) {
-      return true; // Raft has just stopped; the next check tells why.
-    }
     if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
       giveUpLeadership(log.stored());
     }

@@ -7,6 +7,7 @@ import java.nio.channels.ClosedByInterruptException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -306,11 +307,17 @@ final class SealedStateMachine extends BaseStateMachine {
 
   @Override
   public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto entry) {
+    // Ratis' own message only says that the log has failed.
+    Throwable reason = cause;
+    while (reason.getCause() != null) {
+      reason = reason.getCause();
+    }
     events.failed(
         new IOException(
             "the log could not be stored%s: %s; check the disk, then start again"
                 .formatted(
-                    entry == null ? "" : " from entry " + entry.getIndex(), cause.getMessage()),
+                    entry == null ? "" : " from entry " + entry.getIndex(),
+                    Objects.requireNonNullElse(reason.getMessage(), reason.toString())),
             cause));
   }
 

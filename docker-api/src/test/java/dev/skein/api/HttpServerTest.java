@@ -268,7 +268,8 @@ class HttpServerTest {
         client.sendRequest("POST", "/services/create", "x".repeat(1 << 20));
         var answer = client.read();
         assertThat(answer.status()).isEqualTo(503);
-        assertThat(answer.message()).contains("too many connections");
+        assertThat(answer.message())
+            .contains("too many connections: the limit is " + ApiFixture.LIMITS.maxConnections());
       }
     } finally {
       for (var client : clients) {

@@ -51,16 +51,6 @@ import org.slf4j.LoggerFactory;
 /// One owner thread calls `listen…` and `close`.
 public final class HttpServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
-  private static final String CONNECTIONS_FULL =
-      """
-      HTTP/1.1 503 Service Unavailable\r
-      Content-Type: application/json\r
-      Content-Length: 56\r
-      Connection: close\r
-      \r
-      {"message":"too many connections: close some and retry"}\
-      """;
-
   private static final long CLOSE_TIMEOUT_S = 5;
 
   /// Maximum simultaneous refusals; further connections are closed without an answer.
@@ -83,6 +73,7 @@ public final class HttpServer implements AutoCloseable {
   private final AtomicInteger connectionCount = new AtomicInteger();
   // Owned by the event loop.
   private int refusals;
+  private boolean warned;
   private final AtomicLong bodyBytes = new AtomicLong();
   private @Nullable SocketFile socketFile;
 
@@ -202,6 +193,13 @@ public final class HttpServer implements AutoCloseable {
   /// Answers that there are too many connections, then drops the client's input until it hangs up.
   /// Closing at once would give the client a broken pipe instead of the answer.
   private void refuse(Channel connection, boolean tls) {
+    if (!warned) {
+      warned = true;
+      LOG.warn(
+          "the API refuses new clients: its limit of {} connections is reached",
+          limits.maxConnections());
+      var _ = eventLoop.schedule(() -> warned = false, 1, TimeUnit.MINUTES);
+    }
     // Close TLS connections at once, to save the handshake.
     if (tls || refusals == REFUSALS_MAX) {
       var _ = connection.close();
@@ -232,7 +230,22 @@ public final class HttpServer implements AutoCloseable {
               refusals--;
               late.cancel(false);
             });
-    var _ = connection.writeAndFlush(Unpooled.copiedBuffer(CONNECTIONS_FULL, UTF_8));
+    var _ = connection.writeAndFlush(Unpooled.copiedBuffer(refusal(), UTF_8));
+  }
+
+  private String refusal() {
+    var body =
+        "{\"message\":\"too many connections: the limit is "
+            + limits.maxConnections()
+            + "; close some and retry\"}";
+    return String.join(
+        "\r\n",
+        "HTTP/1.1 503 Service Unavailable",
+        "Content-Type: application/json",
+        "Content-Length: " + body.length(),
+        "Connection: close",
+        "",
+        body);
   }
 
   private static void disconnect(Channel connection) {

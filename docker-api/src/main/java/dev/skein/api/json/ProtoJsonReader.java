@@ -118,7 +118,8 @@ final class ProtoJsonReader {
     var valueField = field.getMessageType().findFieldByName("value");
     for (var entry : json.entrySet()) {
       var entryPath = path + "[" + shortened(entry.getKey()) + "]";
-      var pair = builder.newBuilderForField(field).setField(keyField, entry.getKey());
+      var pair =
+          builder.newBuilderForField(field).setField(keyField, unicode(entry.getKey(), path));
       var value = readValue(valueField, entry.getValue(), pair, entryPath);
       if (value == null) {
         throw expected("a value", entry.getValue(), entryPath);
@@ -172,9 +173,21 @@ final class ProtoJsonReader {
 
   private static String string(JsonElement value, String path) {
     if (value instanceof JsonPrimitive primitive && primitive.isString()) {
-      return primitive.getAsString();
+      return unicode(primitive.getAsString(), path);
     }
     throw expected("a string", value, path);
+  }
+
+  /// JSON can escape half of a surrogate pair, which would be stored as a question mark.
+  private static String unicode(String text, String path) {
+    for (var i = 0; i < text.length(); ) {
+      var point = text.codePointAt(i);
+      if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
+        throw badRequest(path + ": invalid Unicode: half of a surrogate pair");
+      }
+      i += Character.charCount(point);
+    }
+    return text;
   }
 
   private static boolean bool(JsonElement value, String path) {

@@ -102,6 +102,8 @@ class ProtoJsonTest {
             + " TaskTemplate.ContainerSpec.Env: expected a list, got \"A=b\"",
         "{'TaskTemplate':[]} | TaskTemplate: expected an object, got a list of 0",
         "{'Labels':{'a':1}} | Labels[a]: expected a string, got 1",
+        "{'Labels':{'\\ud800':'a'}} | Labels: invalid Unicode: half of a surrogate pair",
+        "{'Name':'\\ud83d\\ude00\\udc00'} | Name: invalid Unicode: half of a surrogate pair",
         "{'Mode':{'Replicated':{'Replicas':'3'}}} |"
             + " Mode.Replicated.Replicas: expected an integer, got \"3\"",
         "{'Mode':{'Replicated':{'Replicas':1.5}}} |"
@@ -123,6 +125,12 @@ class ProtoJsonTest {
     assertThatThrownBy(() -> spec(text.replace('\'', '"')))
         .isInstanceOf(ApiException.class)
         .hasMessage(message);
+  }
+
+  @Test
+  void aWholeSurrogatePairIsOneCharacter() {
+    assertThat(spec("{\"Name\":\"\\ud83d\\ude00\"}").getName())
+        .isEqualTo(Character.toString(0x1f600));
   }
 
   @Test

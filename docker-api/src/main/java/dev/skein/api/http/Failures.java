@@ -35,7 +35,7 @@ public final class Failures {
     return switch (status.getCode()) {
       // Docker's clients look for these words.
       case ABORTED -> "rpc error: code = Unknown desc = " + described(status);
-      case CANCELLED -> "the daemon is shutting down";
+      case CANCELLED -> "the daemon or its manager is shutting down";
       case DEADLINE_EXCEEDED ->
           "the swarm's managers did not answer in time. It's possible that too few managers are"
               + " online. Make sure more than half of the managers are online.";

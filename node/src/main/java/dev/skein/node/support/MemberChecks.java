@@ -142,7 +142,9 @@ final class MemberChecks {
     }
     if (led || answers.isEmpty()) {
       return failure(
-          "quorum", "unknown: no leader answers this node. Run \"skein doctor\" on the managers.");
+          "quorum",
+          "unknown: no leader answers this node. Try again in a few seconds, then on the"
+              + " managers.");
     }
     var needed = probes.size() / 2 + 1;
     var seen =

@@ -20,14 +20,16 @@ final class LogFaults {
   private static final int START_SECONDS = 40;
 
   /// Restores the file if the daemon refuses to start with the damaged one. If the daemon has
-  /// started, the kept copy is outdated and is deleted.
+  /// started, the kept copy is outdated and is deleted. The start command returns only when the
+  /// daemon answers or has ended.
   private static final String RESTORE =
       """
       kept=$0 path=$1 process=$2 data=$3
       shift 3
       "$@"
+      started=$?
       [ -e "$kept" ] || exit
-      if grep -qsF -e "$data" "/proc/$(cut -d ' ' -f 1 "$process")/cmdline"; then
+      if [ "$started" = 0 ] || grep -qsF -e "$data" "/proc/$(cut -d ' ' -f 1 "$process")/cmdline"; then
         rm -f "$kept" "$path"
       else
         mv "$kept" "$(cat "$path")" && rm -f "$path" && "$@"

@@ -141,7 +141,7 @@ public final class LabNode implements Machine {
   }
 
   /// Tries twice: if the injecting process died while the daemon was ending, the first attempt
-  /// still finds the daemon running.
+  /// waits for that daemon in vain.
   @Override
   public List<String> startCommand() {
     return List.of(

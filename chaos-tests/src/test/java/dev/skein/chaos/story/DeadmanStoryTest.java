@@ -40,16 +40,33 @@ class DeadmanStoryTest extends LabStory {
   void aDamagedSnapshotIsWholeAgainWhenWhoeverDamagedItIsKilled() throws Exception {
     makeEntries(2 * SNAPSHOT_INTERVAL);
     var node = lab.followers(SOON).getFirst();
+    var daemon = node.beside("daemon.pid");
+    var before = Files.readString(daemon);
+    // The worst moment: the next daemon runs, but has not read the damaged snapshot yet.
     killWhile(
         "snapshot.flip",
         node,
         "",
         () -> {
           assertThat(node.beside("kept")).exists();
-          assertThat(node.isRunning()).as("started on a damaged snapshot").isFalse();
+          assertThat(Files.readString(daemon)).isNotEqualTo(before);
         });
     assertThat(node.isRunning()).isTrue();
     assertThat(node.beside("kept")).doesNotExist();
+  }
+
+  @Test
+  void theStartCommandWaitsForADaemonThatIsStillStarting() throws Exception {
+    var node = lab.followers(SOON).getFirst();
+    node.kill();
+    node.launch();
+    var start = new ProcessBuilder(node.startCommand()).redirectErrorStream(true);
+    start.environment().put("SKEIN_NO_BUILD", "1");
+    var process = start.start();
+    var said = process.inputReader().readAllAsString();
+    assertThat(process.waitFor()).as(said).isZero();
+    assertThat(node.answers()).isTrue();
+    lab.await(Condition.ready(), SOON);
   }
 
   @Test

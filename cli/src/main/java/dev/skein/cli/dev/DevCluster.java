@@ -229,12 +229,16 @@ public final class DevCluster {
         });
   }
 
-  /// Starts a node's daemon and waits until it answers.
+  /// Starts a node's daemon unless it runs, and waits until it answers. A daemon that is still
+  /// starting may yet refuse its files, so only its answer counts.
   public void startAndAwait(DevNode node) throws IOException {
-    if (node.process().isPresent()) {
-      throw new FailureException(node.name() + " is " + node.state() + " already");
+    if (node.state().equals("paused")) {
+      throw new FailureException(
+          "%1$s is paused; let it go on: skein dev unpause %1$s".formatted(node.name()));
     }
-    start(node);
+    if (node.process().isEmpty()) {
+      start(node);
+    }
     awaitAnswer(node);
   }
 

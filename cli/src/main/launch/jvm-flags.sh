@@ -14,7 +14,10 @@ native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.allocator.maxOrder=6
 # C1 alone: a daemon works in bursts, which end before C2 has paid for itself. Without relocation
 # the cache is mapped as it is, and its pages are shared.
 code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
-daemon_flags="$heap_flags $native_flags $code_flags $server_flags"
+# A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, a hanging disk
+# would stop heartbeats and proxies too: the audit log, the journal and Raft's mark each take one. Idle ones end.
+thread_flags='-Djdk.virtualThreadScheduler.parallelism=8'
+daemon_flags="$heap_flags $native_flags $code_flags $thread_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and
 # without profiles from the cache, because most commands end before compiling pays.
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable

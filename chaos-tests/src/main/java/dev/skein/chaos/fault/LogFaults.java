@@ -20,8 +20,8 @@ final class LogFaults {
   private static final int START_SECONDS = 40;
 
   /// Restores the file if the daemon refuses to start with the damaged one. If the daemon has
-  /// started, the kept copy is outdated and is deleted. The start command returns only when the
-  /// daemon answers or has ended.
+  /// started, the kept copy is outdated and is deleted. So is the copy of a daemon that is paused
+  /// or hangs: it may have written to the file.
   private static final String RESTORE =
       """
       kept=$0 path=$1 process=$2 data=$3

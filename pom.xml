@@ -48,6 +48,7 @@
     <!-- Test libraries. -->
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.7</assertj.version>
+    <jqwik.version>1.9.3</jqwik.version>
     <junit.version>5.14.4</junit.version>
 
     <!-- Compiler plugins and formatter. -->
@@ -247,6 +248,11 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit-junit5</artifactId>
         <version>${archunit.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>net.jqwik</groupId>
+        <artifactId>jqwik</artifactId>
+        <version>${jqwik.version}</version>
       </dependency>
       <dependency>
         <groupId>org.assertj</groupId>

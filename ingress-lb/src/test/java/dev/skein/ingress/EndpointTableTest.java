@@ -19,10 +19,14 @@ class EndpointTableTest {
 
   @Test
   void theSamePortOfTwoProtocolsIsTwoPorts() {
-    new EndpointTable(
-        List.of(
-            new PublishedPort("dns", 53, Protocol.PROTOCOL_TCP, List.of()),
-            new PublishedPort("dns", 53, Protocol.PROTOCOL_UDP, List.of())));
+    var table =
+        new EndpointTable(
+            List.of(
+                new PublishedPort("dns", 53, Protocol.PROTOCOL_TCP, List.of()),
+                new PublishedPort("dns", 53, Protocol.PROTOCOL_UDP, List.of())));
+    assertThat(table.ports())
+        .extracting(port -> port.key().toString())
+        .containsExactly("53/tcp", "53/udp");
   }
 
   @Test

@@ -1,6 +1,7 @@
 package dev.skein.manager.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
@@ -61,7 +62,7 @@ class ContainerRulesTest {
         "mounts {type: MOUNT_TYPE_VOLUME source: '{{.Node.Hostname}}-{{.Task.Slot}}' target: '/b'}"
       })
   void whatStackFilesHaveIsAdmitted(String settings) throws Exception {
-    rules.check(container(settings));
+    assertThatNoException().isThrownBy(() -> rules.check(container(settings)));
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.manager.control;
 
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Duration;
@@ -33,12 +34,14 @@ class HealthcheckRulesTest {
         "TCP 65535"
       })
   void theseTestsAreTaken(String words) throws Rejection {
-    HealthcheckRules.check(test(words).build(), PUBLISHED);
+    assertThatNoException()
+        .isThrownBy(() -> HealthcheckRules.check(test(words).build(), PUBLISHED));
   }
 
   @Test
   void noCheckAtAllIsTaken() throws Rejection {
-    HealthcheckRules.check(Healthcheck.getDefaultInstance(), NOTHING);
+    assertThatNoException()
+        .isThrownBy(() -> HealthcheckRules.check(Healthcheck.getDefaultInstance(), NOTHING));
   }
 
   @ParameterizedTest

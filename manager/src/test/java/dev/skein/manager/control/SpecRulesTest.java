@@ -5,6 +5,7 @@ import static dev.skein.manager.control.Specs.ingress;
 import static dev.skein.manager.control.Specs.publishing;
 import static dev.skein.manager.control.Specs.udp;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Duration;
@@ -30,7 +31,7 @@ class SpecRulesTest {
   @ParameterizedTest
   @ValueSource(strings = {"web", "a", "A1", "my-web_2", "0"})
   void namesOfLettersDigitsDashesAndUnderscoresAreTaken(String name) throws Rejection {
-    RULES.check(Specs.named(name));
+    assertThatNoException().isThrownBy(() -> RULES.check(Specs.named(name)));
   }
 
   @ParameterizedTest
@@ -156,7 +157,7 @@ class SpecRulesTest {
             + "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
       })
   void imagesAreReferences(String image) throws Rejection {
-    RULES.check(withImage(image));
+    assertThatNoException().isThrownBy(() -> RULES.check(withImage(image)));
   }
 
   @ParameterizedTest
@@ -194,8 +195,16 @@ class SpecRulesTest {
 
   @Test
   void onePortOfEachProtocolAndManyChosenOnesAreFine() throws Rejection {
-    RULES.check(
-        publishing("web", ingress(80, 80), udp(ingress(80, 80)), ingress(0, 81), ingress(0, 82)));
+    assertThatNoException()
+        .isThrownBy(
+            () ->
+                RULES.check(
+                    publishing(
+                        "web",
+                        ingress(80, 80),
+                        udp(ingress(80, 80)),
+                        ingress(0, 81),
+                        ingress(0, 82))));
   }
 
   @Test

@@ -202,7 +202,7 @@ final class HttpExchange implements Session {
 
   private boolean begin(HttpResponse response) {
     boolean switches = response.status().equals(HttpResponseStatus.SWITCHING_PROTOCOLS);
-    if (!HttpRules.hasClearLength(response) || (switches && !HttpRules.isUpgrade(request))) {
+    if (!HttpRules.isValid(response) || (switches && !HttpRules.isUpgrade(request))) {
       return false;
     }
     if (HttpRules.isInterim(response)) {

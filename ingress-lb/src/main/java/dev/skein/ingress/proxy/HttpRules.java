@@ -74,6 +74,12 @@ final class HttpRules {
         && !request.headers().contains("Sec-WebSocket-Key1");
   }
 
+  /// Whether the answer may go to a client. Netty reads any number as a status.
+  static boolean isValid(HttpResponse response) {
+    int status = response.status().code();
+    return hasClearLength(response) && status >= 100 && status <= 999;
+  }
+
   static boolean hasClearLength(HttpMessage message) {
     var codings = message.headers().getAll("Transfer-Encoding");
     return message.protocolVersion().majorVersion() == 1

@@ -167,6 +167,16 @@ class HttpMeshTest {
     assertThat(client.rest()).startsWith("HTTP/1.1 502");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"0", "99", "1000"})
+  void aStatusWithoutThreeDigitsIsABadGateway(String status) throws IOException {
+    client.send(POST + "\r\n");
+    var replica = accept();
+    head(replica);
+    send(replica, OK.replace("200", status));
+    assertThat(client.rest()).startsWith("HTTP/1.1 502");
+  }
+
   @Test
   void anAnswerThatBreaksOffIsNotCompleted() throws IOException {
     client.send(GET);

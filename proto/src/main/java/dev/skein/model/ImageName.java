@@ -18,8 +18,10 @@ public record ImageName(String host, String repository, String tag, String diges
 
   private static final Pattern GRAMMAR =
       Pattern.compile(
-          // [host[:port]/]path[:tag][@digest]
-          "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
+          // A first word with a dash at either end is neither a registry nor a repository.
+          "(?!(?:-[a-z0-9-]*|[a-z0-9-]*-)/)"
+              // [host[:port]/]path[:tag][@digest]
+              + "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
               + "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*"
               + "(?::\\w[\\w.-]{0,127})?"
               + "(?:@[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,})?");
@@ -48,7 +50,7 @@ public record ImageName(String host, String repository, String tag, String diges
     var path = parts.group(1);
     var slash = path.indexOf('/');
     var first = slash < 0 ? "" : path.substring(0, slash);
-    var hasHost = first.contains(".") || first.contains(":") || first.equals("localhost");
+    var hasHost = isHost(first);
     var host = hasHost && !first.equals("index." + HUB) ? first : HUB;
     var repository = hasHost ? path.substring(slash + 1) : path;
     if (host.equals(HUB) && !repository.contains("/")) {
@@ -57,6 +59,12 @@ public record ImageName(String host, String repository, String tag, String diges
     var digest = parts.group(3) == null ? "" : parts.group(3);
     var tag = parts.group(2) != null ? parts.group(2) : digest.isEmpty() ? "latest" : "";
     return new ImageName(host, repository, tag, digest);
+  }
+
+  /// Whether the text before a name's first slash is a registry. No repository has capitals.
+  private static boolean isHost(String first) {
+    return first.equals("localhost")
+        || first.chars().anyMatch(c -> c == '.' || c == ':' || Character.isUpperCase(c));
   }
 
   /// What to ask the registry for.
@@ -82,8 +90,13 @@ public record ImageName(String host, String repository, String tag, String diges
     return digest.isEmpty() ? this : new ImageName(host, repository, "", digest);
   }
 
-  /// The name as users write it: `nginx:1.28`.
+  /// The name as users write it: `nginx:1.28`. Docker Hub stays in a name that would otherwise
+  /// mean another registry.
   public String familiar() {
+    var slash = repository.indexOf('/');
+    if (slash >= 0 && isHost(repository.substring(0, slash))) {
+      return toString();
+    }
     return toString().replaceFirst("^docker\\.io/(?:library/(?!.*/))?", "");
   }
 

@@ -1,6 +1,8 @@
 package dev.skein.model;
 
 import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.regex.Pattern;
 
 /// Durations in Go's format: `1m30s`, `500ms`, `1.5h`.
@@ -10,6 +12,8 @@ public final class GoDuration {
   private static final long SECOND = 1_000_000_000L;
 
   private static final Pattern PART = Pattern.compile("(?!\\z)([0-9.]*)([^0-9.]*)");
+
+  private record Part(int digits, BigDecimal nanos) {}
 
   private GoDuration() {}
 
@@ -27,11 +31,15 @@ public final class GoDuration {
     if (text.isEmpty()) {
       throw new IllegalArgumentException("invalid duration \"\": use for example 1m30s or 500ms");
     }
-    BigDecimal nanos = BigDecimal.ZERO;
+    var parts = new ArrayList<Part>();
     for (var part = PART.matcher(text); part.find(); ) {
       BigDecimal amount = amount(part.group(1), text);
-      nanos = nanos.add(amount.multiply(BigDecimal.valueOf(unit(part.group(2), text))));
+      BigDecimal unit = BigDecimal.valueOf(unit(part.group(2), text));
+      parts.add(new Part(part.group(1).length(), amount.multiply(unit)));
     }
+    // Short numbers first: each addition to a long sum would cost the sum's whole length.
+    parts.sort(Comparator.comparingInt(Part::digits));
+    BigDecimal nanos = parts.stream().map(Part::nanos).reduce(BigDecimal.ZERO, BigDecimal::add);
     try {
       return nanos.toBigInteger().longValueExact();
     } catch (ArithmeticException e) {

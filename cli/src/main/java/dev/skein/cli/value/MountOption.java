@@ -2,10 +2,10 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
+import dev.skein.model.LetterCase;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /// The value of `--mount`, as in Docker: `type=volume,source=data,target=/data,readonly`.
 public final class MountOption {
@@ -20,7 +20,7 @@ public final class MountOption {
     mount.addProperty("Type", "volume");
     for (String field : fields(text)) {
       KeyValue pair = KeyValue.parse(field);
-      set(mount, pair.key().toLowerCase(Locale.ROOT), pair.value());
+      set(mount, LetterCase.lower(pair.key()), pair.value());
     }
     if (Json.text(mount, "Target").isEmpty()) {
       throw new IllegalArgumentException("target is required");
@@ -36,16 +36,21 @@ public final class MountOption {
   private static List<String> fields(String text) {
     List<String> fields = new ArrayList<>();
     StringBuilder field = new StringBuilder();
+    long quotes = 0;
     for (String part : text.split(",", -1)) {
       field.append(part);
+      quotes += part.chars().filter(c -> c == '"').count();
       boolean quoted = field.indexOf("\"") == 0;
-      if (quoted && (field.length() == 1 || !part.endsWith("\""))) {
+      // Two quotes before a comma stand for one, unless the second closes the field.
+      boolean escaped = part.endsWith("\"\"") && quotes % 2 == 1;
+      if (quoted && (field.length() == 1 || !part.endsWith("\"") || escaped)) {
         field.append(',');
         continue;
       }
       fields.add(
           quoted ? field.substring(1, field.length() - 1).replace("\"\"", "\"") : field.toString());
       field.setLength(0);
+      quotes = 0;
     }
     if (!field.isEmpty()) {
       throw new IllegalArgumentException("a quote is not closed");
@@ -55,7 +60,7 @@ public final class MountOption {
 
   private static void set(JsonObject mount, String key, String value) {
     switch (key) {
-      case "type" -> mount.addProperty("Type", value.toLowerCase(Locale.ROOT));
+      case "type" -> mount.addProperty("Type", LetterCase.lower(value));
       case "source", "src" -> mount.addProperty("Source", value);
       case "target", "dst", "destination" -> mount.addProperty("Target", value);
       case "readonly", "ro" -> mount.addProperty("ReadOnly", isOn(key, value));
@@ -99,7 +104,7 @@ public final class MountOption {
   }
 
   private static boolean isOn(String key, String value) {
-    return switch (value.toLowerCase(Locale.ROOT)) {
+    return switch (LetterCase.lower(value)) {
       case "", "1", "true" -> true;
       case "0", "false" -> false;
       default -> throw new IllegalArgumentException(key + " must be true or false");

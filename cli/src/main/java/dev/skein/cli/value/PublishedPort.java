@@ -1,9 +1,9 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
+import dev.skein.model.LetterCase;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /// A service's published port.
 ///
@@ -37,8 +37,8 @@ public record PublishedPort(
       if (equals < 0) {
         throw new IllegalArgumentException("invalid field " + field + ": want key=value");
       }
-      String value = field.substring(equals + 1).strip().toLowerCase(Locale.ROOT);
-      switch (field.substring(0, equals).strip().toLowerCase(Locale.ROOT)) {
+      String value = LetterCase.lower(field.substring(equals + 1).strip());
+      switch (LetterCase.lower(field.substring(0, equals).strip())) {
         case "published", "published_port" -> published = value;
         case "target", "target_port" -> target = value;
         case "protocol" -> protocol = checkProtocol(value);
@@ -57,7 +57,7 @@ public record PublishedPort(
     String protocol = "tcp";
     int slash = text.indexOf('/');
     if (slash >= 0) {
-      protocol = checkProtocol(text.substring(slash + 1).toLowerCase(Locale.ROOT));
+      protocol = checkProtocol(LetterCase.lower(text.substring(slash + 1)));
       ports = text.substring(0, slash);
     }
     int colon = ports.indexOf(':');

@@ -1,7 +1,7 @@
 package dev.skein.cli.value;
 
+import dev.skein.model.LetterCase;
 import java.math.BigDecimal;
-import java.util.Locale;
 
 /// Parses and formats amounts of memory and CPUs.
 public final class Quantity {
@@ -19,7 +19,7 @@ public final class Quantity {
         && (Character.isDigit(text.charAt(end)) || text.charAt(end) == '.')) {
       end++;
     }
-    String suffix = text.substring(end).strip().toLowerCase(Locale.ROOT);
+    String suffix = LetterCase.lower(text.substring(end).strip());
     String unit = suffix;
     if (unit.endsWith("ib")) {
       unit = unit.substring(0, unit.length() - 2);

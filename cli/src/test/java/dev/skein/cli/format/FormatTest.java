@@ -54,6 +54,8 @@ class FormatTest {
         "{{split \"a/b\" \"/\"}} {{pad .ID 1 2}}|{{truncate .Name 2}} {{slice .Name 1 2}}~[a b]  x1"
             + "  |we e",
         "a}} {b~a}} {b",
+        "{{printf \"%v%%v\" .N}}~3%v",
+        "{{truncate .Name 4294967297}}~web",
       })
   void templatesGiveWhatGoWouldGive(String template, String expected) throws Exception {
     assertThat(apply(template)).isEqualTo(expected);
@@ -69,6 +71,7 @@ class FormatTest {
         "{{end}}~unexpected {{end}}~7",
         "{{.ID | .Name}}~only a function can follow |~8",
         "{{index .List 9}}~out of range~2",
+        "{{index .List 4294967296}}~index 4294967296 is out of range~2",
         "{{.Name.More}}~can't take field \"More\" of web~7",
         "{{$x}}~undefined variable \"$x\"~2",
         "{{range .N}}{{end}}~can't range over 3~2",

@@ -3,6 +3,7 @@ package dev.skein.api.json;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Descriptors.Descriptor;
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ExecConfig;
 import java.util.Arrays;
@@ -43,7 +44,7 @@ final class DockerFields {
   private DockerFields() {}
 
   static @Nullable String reason(String message, String field) {
-    return REASONS.get(message + "." + field.toLowerCase(Locale.ROOT));
+    return REASONS.get(message + "." + LetterCase.lower(field));
   }
 
   private static Set<String> lower(String... names) {
@@ -59,7 +60,7 @@ final class DockerFields {
   }
 
   static boolean isKnown(String message, String field) {
-    return FIELDS.getOrDefault(message, Set.of()).contains(field.toLowerCase(Locale.ROOT));
+    return FIELDS.getOrDefault(message, Set.of()).contains(LetterCase.lower(field));
   }
 
   /// Whether a value, though not empty, asks only for the default behaviour.

@@ -12,11 +12,11 @@ import com.google.protobuf.Duration;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.ApiException;
+import dev.skein.model.LetterCase;
 import java.math.BigInteger;
 import java.time.DateTimeException;
 import java.time.OffsetDateTime;
 import java.util.Base64;
-import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +39,7 @@ final class ProtoJsonReader {
     var shape = MessageShape.of(builder.getDescriptorForType());
     for (var entry : json.entrySet()) {
       var value = entry.getValue();
-      var field = shape.byName().get(entry.getKey().toLowerCase(Locale.ROOT));
+      var field = shape.byName().get(LetterCase.lower(entry.getKey()));
       var fieldPath = path.isEmpty() ? entry.getKey() : path + "." + entry.getKey();
       if (field == null) {
         refuseUnlessEmpty(builder, entry.getKey(), value, fieldPath);
@@ -244,7 +244,7 @@ final class ProtoJsonReader {
       return null;
     }
     var values = MessageShape.of(field.getEnumType()).values();
-    var constant = values.get(text.toLowerCase(Locale.ROOT));
+    var constant = values.get(LetterCase.lower(text));
     if (constant == null) {
       throw badRequest(
           "%s: invalid value %s, expected %s"

@@ -4,6 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import dev.skein.model.LetterCase;
 import java.math.BigDecimal;
 import java.util.IllegalFormatException;
 import java.util.List;
@@ -57,8 +58,8 @@ record Call(Evaluation run, List<JsonElement> arguments) {
       case "len" -> new JsonPrimitive(Evaluation.length(only()));
       case "index" -> index();
       case "slice" -> slice();
-      case "upper" -> map(text -> text.toUpperCase(Locale.ROOT));
-      case "lower" -> map(text -> text.toLowerCase(Locale.ROOT));
+      case "upper" -> map(LetterCase::upper);
+      case "lower" -> map(LetterCase::lower);
       case "title" ->
           map(
               text ->
@@ -109,7 +110,7 @@ record Call(Evaluation run, List<JsonElement> arguments) {
         int at = integer(i);
         require(
             at >= 0 && at < array.size(),
-            "index " + at + " is out of range: there are " + array.size());
+            "index " + argument(i) + " is out of range: there are " + array.size());
         value = array.get(at);
       } else if (value instanceof JsonObject object) {
         value = object.asMap().getOrDefault(text(i), new JsonPrimitive(""));
@@ -179,10 +180,18 @@ record Call(Evaluation run, List<JsonElement> arguments) {
   }
 
   private JsonElement printf() {
-    String format = text(0).replace("%v", "%s");
+    String format =
+        VERB.matcher(text(0)).replaceAll(verb -> verb.group().equals("%v") ? "%s" : "$0");
     require(!VERB.matcher(format).replaceAll("").contains("%"), "bad format");
     run.checkLength(VERB.matcher(format).results().count() * PAD_MAX);
     Object[] values = IntStream.range(1, arguments.size()).mapToObj(this::formattable).toArray();
+    if (VERB.matcher(format).results().anyMatch(verb -> verb.group().endsWith("S"))) {
+      // The formatter copies its result for each letter that grows in upper case.
+      for (Object value : values) {
+        String text = value.toString();
+        run.spend((long) text.length() * (LetterCase.upper(text).length() - text.length()));
+      }
+    }
     try {
       return result(String.format(Locale.ROOT, format, values));
     } catch (IllegalFormatException e) {
@@ -225,7 +234,8 @@ record Call(Evaluation run, List<JsonElement> arguments) {
 
   private int integer(int index) {
     require(isNumber(index), "wants a number, not " + text(index));
-    return argument(index).getAsInt();
+    // Through a double, so that a larger number becomes the largest int instead of wrapping.
+    return (int) argument(index).getAsDouble();
   }
 
   private JsonElement result(String text) {

@@ -18,10 +18,8 @@ public record ImageName(String host, String repository, String tag, String diges
 
   private static final Pattern GRAMMAR =
       Pattern.compile(
-          // A first word with a dash at either end is neither a registry nor a repository.
-          "(?!(?:-[a-z0-9-]*|[a-z0-9-]*-)/)"
-              // [host[:port]/]path[:tag][@digest]
-              + "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
+          // [host[:port]/]path[:tag][@digest]
+          "(?:(?:[a-zA-Z0-9-]+(?:\\.[a-zA-Z0-9-]+)*|\\[[0-9a-fA-F:]+])(?::[0-9]+)?/)?"
               + "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*"
               + "(?::\\w[\\w.-]{0,127})?"
               + "(?:@[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,})?");
@@ -29,7 +27,14 @@ public record ImageName(String host, String repository, String tag, String diges
 
   /// Whether the text is an image's name by Docker's grammar.
   public static boolean isValid(String text) {
-    return text.length() <= CHARACTERS_MAX && GRAMMAR.matcher(text).matches();
+    if (text.length() > CHARACTERS_MAX || !GRAMMAR.matcher(text).matches()) {
+      return false;
+    }
+    // The grammar also takes a word such as "-a" for a host. On Docker Hub it is part of the path.
+    var slash = text.indexOf('/');
+    return slash < 0
+        || isHost(text.substring(0, slash))
+        || GRAMMAR.matcher(HUB + "/" + text).matches();
   }
 
   /// The registry's host in an address as `docker login` takes and stores it: with or without

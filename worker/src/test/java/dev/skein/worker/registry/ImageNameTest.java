@@ -45,8 +45,15 @@ class ImageNameTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"-a/b, false", "a-/b, false", "-/b, false", "a-a/b, true", "a--a:1/b, true"})
-  void aDashAtEitherEndOfARepositorysFirstWordIsRefused(String name, boolean valid) {
+  @CsvSource({
+    "-a/b, false",
+    "a-/b, false",
+    "[1]/b, false",
+    "[::1]/b, true",
+    "a-a/b, true",
+    "a--a:1/b, true"
+  })
+  void aFirstWordMustBeARegistryOrPartOfARepository(String name, boolean valid) {
     assertThat(ImageName.isValid(name)).isEqualTo(valid);
   }
 }

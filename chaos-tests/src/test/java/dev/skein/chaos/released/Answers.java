@@ -75,8 +75,9 @@ public final class Answers {
     for (var route : REPORTS) {
       client.find(route).ifPresent(json -> JsonEntries.types(route, json).forEach(entries::add));
     }
-    // Whether there are warnings depends on the machine.
-    entries.removeIf(entry -> entry.startsWith("/info.Warnings[]"));
+    // The warnings and the runtimes depend on the machine.
+    entries.removeIf(
+        entry -> entry.startsWith("/info.Warnings[]") || entry.startsWith("/info.Runtimes."));
     return entries;
   }
 

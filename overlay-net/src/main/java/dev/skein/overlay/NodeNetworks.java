@@ -366,7 +366,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    fabric.follow();
+    fabric.finish();
     fabric.stopServing();
   }
 }

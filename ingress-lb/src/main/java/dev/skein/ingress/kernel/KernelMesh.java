@@ -45,6 +45,9 @@ public final class KernelMesh implements IngressMesh {
 
   private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
 
+  /// No repair follows [#leave], so it repeats a removal that another program has disturbed.
+  private static final int LEAVE_ATTEMPTS = 5;
+
   private static final String WRITE = "write the rules that keep clients' addresses";
 
   private record Planned(PublishedPort port, Optional<PortChain> chain) {}
@@ -71,6 +74,10 @@ public final class KernelMesh implements IngressMesh {
   private boolean watching;
 
   private boolean clean;
+
+  /// Whether a removal has begun and not ended. Its later steps leave no trace to look for.
+  private boolean removing;
+
   private boolean closed;
 
   /// Makes a mesh that uses only the proxy until it knows the [#members].
@@ -119,7 +126,7 @@ public final class KernelMesh implements IngressMesh {
     sweeper.expect(next);
     var status = proxy.apply(next);
     follow(status);
-    if (wanted && !watching) {
+    if ((wanted || !clean) && !watching) {
       watching = true;
       jobs.repeat("probe other nodes", this::probe, TICK, TICK);
       jobs.repeat("follow its connections", () -> sweeper.sweep(nft::isWritten), TICK, PAUSE_MAX);
@@ -181,12 +188,14 @@ public final class KernelMesh implements IngressMesh {
 
   /// Removes what this daemon or an earlier one has put into the kernel.
   private void remove() throws IOException {
-    if (!clean && (nft.isWritten() || Tunnel.exists(host))) {
+    if (!clean && (removing || nft.isWritten() || Tunnel.exists(host))) {
+      removing = true;
       planned = Map.of();
       traffic.setOpen(Map.of());
       probes.clear();
       nft.delete();
       conntrack.deleteAll();
+      removing = false;
     }
     clean = true;
   }
@@ -268,6 +277,9 @@ public final class KernelMesh implements IngressMesh {
   public void leave() {
     synchronized (this) {
       apply(EndpointTable.EMPTY);
+      for (var attempt = 1; attempt < LEAVE_ATTEMPTS && !clean; attempt++) {
+        follow(proxy.status());
+      }
       closed = true;
     }
     close();

@@ -9,6 +9,7 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -20,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
@@ -222,6 +224,45 @@ class KernelMeshTest {
   void leavingRemovesAllThatAnEarlierDaemonLeft() throws IOException {
     site.first.mesh.close();
     site.first.start().leave();
+    nothingIsLeft();
+  }
+
+  /// The overlay deletes its tables at the same time, and a firewall may reload.
+  @Test
+  void leavingRemovesAllWhileOtherChainsAreDeleted() throws Exception {
+    var tables = IntStream.range(0, 30).mapToObj(i -> "table ip passing" + i).toList();
+    var chain = " { chain forward { type filter hook forward priority 0; }; }\n";
+    site.first.host.nft(String.join(chain, tables) + chain);
+    var deleting =
+        Site.background(
+            () -> {
+              for (var table : tables.reversed()) {
+                site.first.host.nft("delete " + table);
+              }
+              return tables;
+            });
+    site.first.mesh.leave();
+    deleting.get();
+    nothingIsLeft();
+  }
+
+  @Test
+  void aFailedRemovalOfWhatAnEarlierDaemonLeftIsRepeated(@TempDir Path links) throws IOException {
+    site.first.mesh.close();
+    // Until the link exists, the namespace can't be entered and each removal fails.
+    var link = links.resolve("node");
+    var config = MeshConfig.defaults(site.first.address).withEveryAddress(true);
+    var proxy = new ProxyMesh(config, System::nanoTime);
+    try (var mesh = new KernelMesh(proxy, config, new Namespace(link), System::nanoTime)) {
+      mesh.apply(EndpointTable.EMPTY);
+      assertThat(site.first.run("ip", "link")).contains("skmesh");
+      Files.createSymbolicLink(link, site.first.host.file());
+      Await.until("the link has gone", () -> !site.first.run("ip", "link").contains("skmesh"));
+    }
+    nothingIsLeft();
+  }
+
+  private void nothingIsLeft() throws IOException {
     assertThat(site.first.run("nft", "list ruleset"))
         .contains("table ip other")
         .doesNotContain("mesh");

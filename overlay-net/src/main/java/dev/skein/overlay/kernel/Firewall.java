@@ -16,6 +16,7 @@ import java.util.List;
 /// `trusted`, until its next reload.
 public final class Firewall {
 
+  private static final String OUR_TABLES = "skein_";
   private static final String LEGACY = "iptables-legacy";
   private static final Path LEGACY_TABLES = Path.of("/proc/thread-self/net/ip_tables_names");
 
@@ -27,22 +28,24 @@ public final class Firewall {
   /// Accepts what is forwarded from and to the links whose names start with a prefix. Changes
   /// nothing where that is so already; call it again to follow a firewall's reload.
   public static void open(Namespace host, String prefix) throws IOException {
-    for (var chain : forwardChains(host, true)) {
-      if (!handles(host, chain, prefix).isEmpty()) {
-        continue;
-      }
-      if (chain.equals(FIREWALLD)) {
-        openFirewalld(host, prefix);
-      } else {
-        accept(host, "add rule " + chain, prefix);
-      }
-    }
+    forEachChain(host, true, chain -> open(host, chain, prefix));
     var legacy = legacyRules(host);
     for (var side : List.of("-i", "-o")) {
       if (legacy.contains("-P FORWARD DROP")
           && !legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
         host.run(LEGACY, "-w", "-A", "FORWARD", side, prefix + "+", "-j", "ACCEPT");
       }
+    }
+  }
+
+  private static void open(Namespace host, String chain, String prefix) throws IOException {
+    if (!handles(host, chain, prefix).isEmpty()) {
+      return;
+    }
+    if (chain.equals(FIREWALLD)) {
+      openFirewalld(host, prefix);
+    } else {
+      accept(host, "add rule " + chain, prefix);
     }
   }
 
@@ -75,16 +78,7 @@ public final class Firewall {
 
   /// Undoes [#open].
   public static void close(Namespace host, String prefix) throws IOException {
-    for (var chain : forwardChains(host, false)) {
-      for (var handle : handles(host, chain, prefix)) {
-        host.nft("delete rule " + chain + " handle " + handle);
-      }
-      if (chain.equals(FIREWALLD)
-          && zoneRules(host, prefix).stream()
-              .anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
-        host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
-      }
-    }
+    forEachChain(host, false, chain -> close(host, chain, prefix));
     var legacy = legacyRules(host);
     for (var side : List.of("-i", "-o")) {
       if (legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
@@ -93,13 +87,44 @@ public final class Firewall {
     }
   }
 
-  /// Each as `FAMILY TABLE CHAIN`.
+  private static void close(Namespace host, String chain, String prefix) throws IOException {
+    for (var handle : handles(host, chain, prefix)) {
+      host.nft("delete rule " + chain + " handle " + handle);
+    }
+    if (chain.equals(FIREWALLD)
+        && zoneRules(host, prefix).stream().anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
+      host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
+    }
+  }
+
+  private interface ChainChange {
+    void apply(String chain) throws IOException;
+  }
+
+  /// Changes each forward chain. A chain's owner may delete it at any moment; a deleted chain
+  /// neither drops packets nor holds our rules, so that is no error.
+  private static void forEachChain(Namespace host, boolean closedOnly, ChainChange change)
+      throws IOException {
+    for (var chain : forwardChains(host, closedOnly)) {
+      try {
+        change.apply(chain);
+      } catch (IOException e) {
+        if (forwardChains(host, closedOnly).contains(chain)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /// The chains of other programs, each as `FAMILY TABLE CHAIN`.
   private static List<String> forwardChains(Namespace host, boolean closedOnly) throws IOException {
     var chains = new ArrayList<String>();
     var listing = JsonParser.parseString(host.run("nft", "-j", "list", "chains"));
     for (var element : listing.getAsJsonObject().getAsJsonArray("nftables")) {
       var chain = element.getAsJsonObject().getAsJsonObject("chain");
-      if (chain != null && text(chain, "hook").equals("forward")) {
+      if (chain != null
+          && text(chain, "hook").equals("forward")
+          && !text(chain, "table").startsWith(OUR_TABLES)) {
         var name =
             String.join(" ", text(chain, "family"), text(chain, "table"), text(chain, "name"));
         var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD);

@@ -38,6 +38,8 @@ public final class Fabric {
   /// Tasks that are removed at the same time; the kernel pauses for each.
   private static final int TASKS_AT_ONCE = 8;
 
+  private static final int FINISH_ATTEMPTS = 5;
+
   /// Guards the links and the files. Rules take far longer, so they have locks of their own, which
   /// come after this one. Fair, so that many starts don't hold up an update.
   private final ReentrantLock wiring = new ReentrantLock(true);
@@ -259,6 +261,18 @@ public final class Fabric {
     for (var sandbox : sandboxes.values()) {
       problems.attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
     }
+  }
+
+  /// The last [#follow]. No repair comes after it, so it repeats a removal that failed.
+  public void finish() {
+    follow();
+    for (var attempt = 1; attempt < FINISH_ATTEMPTS && isRemoving(); attempt++) {
+      follow();
+    }
+  }
+
+  private boolean isRemoving() {
+    return !released.isEmpty() || (isUnused() && Files.exists(node.directory()));
   }
 
   private void serve(List<Sandbox> tasks, boolean check) {

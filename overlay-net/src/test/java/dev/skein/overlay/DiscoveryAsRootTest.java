@@ -14,6 +14,7 @@ import java.net.ConnectException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.xbill.DNS.DClass;
@@ -23,6 +24,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Type;
 
 /// Names, asked by `dig`, and virtual IPs.
+@Tag("root")
 final class DiscoveryAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();

@@ -14,10 +14,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Damage, restarts and leftovers.
+@Tag("root")
 final class RepairAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();

@@ -21,11 +21,13 @@ import java.nio.channels.DatagramChannel;
 import java.nio.file.Files;
 import java.util.HexFormat;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// What others on the wire can read and inject. WireGuard is `wireguard-go`, which every kernel
 /// runs.
+@Tag("root")
 final class SecurityAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();

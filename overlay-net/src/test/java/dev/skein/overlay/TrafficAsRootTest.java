@@ -17,10 +17,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Who reaches whom, between real namespaces.
+@Tag("root")
 final class TrafficAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();

@@ -9,7 +9,12 @@ import java.util.concurrent.locks.LockSupport;
 /// Waits, with a time limit, for conditions that become true by themselves.
 public final class Await {
 
-  private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(50).toNanos();
+  private static final long PAUSE_MIN_NANOS = Duration.ofMillis(50).toNanos();
+  private static final long PAUSE_MAX_NANOS = Duration.ofMillis(300).toNanos();
+
+  /// The pause is this part of the time waited so far: each attempt costs the daemons processor
+  /// time, which they need to make the condition true.
+  private static final int PAUSES_PER_WAIT = 4;
 
   /// The usual time limit: enough for a cluster on a busy machine.
   public static final Duration SOON = Duration.ofMinutes(2);
@@ -40,7 +45,8 @@ public final class Await {
   /// @param step throws [AssertionError] or [IOException], or returns empty while there is no value
   public static <T> T value(String what, Duration within, Callable<Optional<T>> step)
       throws Exception {
-    var deadline = System.nanoTime() + within.toNanos();
+    var begin = System.nanoTime();
+    var deadline = begin + within.toNanos();
     while (true) {
       AssertionError missing;
       try {
@@ -59,7 +65,8 @@ public final class Await {
         throw new AssertionError(
             "not within " + within + ": " + what + ": " + message(missing), missing);
       }
-      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+      var waited = System.nanoTime() - begin;
+      LockSupport.parkNanos(Math.clamp(waited / PAUSES_PER_WAIT, PAUSE_MIN_NANOS, PAUSE_MAX_NANOS));
     }
   }
 

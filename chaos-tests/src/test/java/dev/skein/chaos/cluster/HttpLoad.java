@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 /// Clients of a published service that send a request as soon as the last one is answered. They
 /// record every request without status 200 and a whole body. Unlike the JDK's client, they never
@@ -20,6 +21,9 @@ import java.util.concurrent.atomic.AtomicLong;
 /// if a replica closes a connection while a request is on its way.
 public final class HttpLoad implements AutoCloseable {
   private static final int TIMEOUT_MS = 30_000;
+
+  /// Between the connections of a client that keeps none. It leaves processor time to the daemons.
+  private static final Duration CONNECTION_PAUSE = Duration.ofMillis(10);
 
   /// Maximum recorded failures; more tell nothing new.
   private static final int FAILURES_MAX = 100;
@@ -77,6 +81,9 @@ public final class HttpLoad implements AutoCloseable {
         if (failures.size() < FAILURES_MAX) {
           failures.add(Instant.now() + " at " + node.name() + ": " + e);
         }
+      }
+      if (!keep) {
+        LockSupport.parkNanos(CONNECTION_PAUSE.toNanos());
       }
     }
   }

@@ -1,6 +1,7 @@
 package dev.skein.chaos.cluster;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.cli.client.ApiException;
@@ -29,7 +30,7 @@ import org.opentest4j.TestAbortedException;
 
 /// The daemons of one test class, each a process with its own address and directory. As a static
 /// `@RegisterExtension`, they start before the class's tests. If a test fails, their logs are
-/// printed. Nothing is left behind.
+/// printed. Nothing is left behind. `@Nested` classes are stories that share the daemons.
 public final class TestCluster
     implements BeforeAllCallback,
         AfterAllCallback,
@@ -95,6 +96,10 @@ public final class TestCluster
 
   @Override
   public void beforeAll(ExtensionContext context) throws Exception {
+    if (isNested(context)) {
+      reset();
+      return;
+    }
     root = Files.createTempDirectory(Path.of("/tmp"), "skt");
     hook = new Thread(this::abandon, "kill-cluster");
     Runtime.getRuntime().addShutdownHook(hook);
@@ -103,6 +108,27 @@ public final class TestCluster
     } catch (Throwable e) {
       printLogs();
       throw e;
+    }
+  }
+
+  private static boolean isNested(ExtensionContext context) {
+    return !context.getEnclosingTestClasses().isEmpty();
+  }
+
+  /// Undoes what the previous story has left, also if it failed.
+  private void reset() throws Exception {
+    failed = null;
+    for (var node : nodes) {
+      if (!node.isRunning()) {
+        node.start();
+      }
+    }
+    awaitReady(nodes.size(), managers);
+    var cli = leader().cli();
+    cli.ok("service", "ls", "-q").lines().forEach(service -> cli.ok("service", "rm", service));
+    for (var node : nodes) {
+      cli.ok("node", "update", "--availability", "active", node.name());
+      Await.soon(node.name() + " has no task", () -> assertThat(node.taskProcesses()).isEmpty());
     }
   }
 
@@ -359,6 +385,9 @@ public final class TestCluster
 
   @Override
   public void afterAll(ExtensionContext context) throws Exception {
+    if (isNested(context)) {
+      return;
+    }
     var directory = directory();
     removeNodes();
     Await.until("nothing is left behind", READY, () -> Leftovers.requireNone(directory));

@@ -12,13 +12,17 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
-/// Clients that write as fast as they get answers, and record the acknowledged writes. Each writer
+/// Clients that write one change after another, and record the acknowledged writes. Each writer
 /// counts in the label `n` of its own service. After a write that is not acknowledged, it continues
 /// at another manager.
 public final class Writers implements AutoCloseable {
 
   private static final Duration LONGEST_CALL = Duration.ofSeconds(45);
+
+  /// After a failure, and while no test waits for writes. It leaves processor time to the daemons.
+  private static final Duration PAUSE = Duration.ofMillis(50);
 
   private final List<TestNode> managers;
   private final Map<String, Long> acknowledged = new ConcurrentHashMap<>();
@@ -26,6 +30,7 @@ public final class Writers implements AutoCloseable {
   private final AtomicLong longestGap = new AtomicLong();
   private final AtomicInteger total = new AtomicInteger();
   private final List<Thread> threads = new ArrayList<>();
+  private volatile int goal;
   private volatile boolean stopped;
 
   private Writers(List<TestNode> managers) {
@@ -55,9 +60,13 @@ public final class Writers implements AutoCloseable {
       try (var client = manager.client()) {
         while (!stopped) {
           n = update(client, name, n);
+          if (total.get() >= goal) {
+            LockSupport.parkNanos(PAUSE.toNanos());
+          }
         }
       } catch (IOException e) {
         at++;
+        LockSupport.parkNanos(PAUSE.toNanos());
       }
     }
   }
@@ -79,7 +88,7 @@ public final class Writers implements AutoCloseable {
 
   /// Waits until `count` more writes are acknowledged.
   public void awaitMore(int count, Duration within) throws Exception {
-    var goal = total.get() + count;
+    goal = total.get() + count;
     Await.until(
         count + " more writes are acknowledged",
         within,

@@ -37,7 +37,7 @@ public final class GateMain {
         "3:Faults or sabotages can't run here; the line before the last names them."
       })
   static final class Options {
-    @Option(names = "--short", description = "Some faults only, in four minutes")
+    @Option(names = "--short", description = "Some faults and sabotages only")
     boolean brief;
 
     @Option(names = "--for", description = "Inject faults for this time: 90s, 30m, 2h")
@@ -55,6 +55,11 @@ public final class GateMain {
     @Option(names = "--help", usageHelp = true, description = "Print help")
     boolean help;
   }
+
+  /// Each defect needs a lab of its own. These two show that lost writes are noticed;
+  /// `RecordedChecksTest` and `ObservedChecksTest` cover the other checks without daemons.
+  private static final List<Defect> SHORT_DEFECTS =
+      List.of(Defect.FSYNC_OFF, Defect.DROPPED_COMMIT);
 
   private GateMain() {}
 
@@ -111,10 +116,11 @@ public final class GateMain {
               .run(options.brief ? 2 : 3, steps(rows, options));
       says.accept("");
       says.accept(result.matrix().text(result.verdicts()));
+      var defects = options.brief ? SHORT_DEFECTS : List.of(Defect.values());
       var controls =
           only != null
               ? new SabotageTally(List.of(), List.of(), List.of(Defect.values()))
-              : SabotageTally.run(top.resolve("skein"), directory, options.seed, says);
+              : SabotageTally.run(defects, top.resolve("skein"), directory, options.seed, says);
       var ending = ExitSummary.of(result, controls);
       ending.leftOut().ifPresent(says);
       says.accept(ending.last());

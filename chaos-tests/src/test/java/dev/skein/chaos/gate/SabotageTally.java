@@ -31,12 +31,13 @@ record SabotageTally(List<Defect> caught, List<Defect> missed, List<Defect> skip
   /// Shows each defect, one after the other.
   ///
   /// @param directory for the remains of defects that are not caught: `sabotage-NAME/`
-  static SabotageTally run(Path launcher, Path directory, long seed, Consumer<String> says)
+  static SabotageTally run(
+      List<Defect> defects, Path launcher, Path directory, long seed, Consumer<String> says)
       throws IOException, InterruptedException {
     var caught = new ArrayList<Defect>();
     var missed = new ArrayList<Defect>();
     var skipped = new ArrayList<Defect>();
-    for (var defect : Defect.values()) {
+    for (var defect : defects) {
       var unsupported = SabotageRun.unsupported(defect);
       if (unsupported.isPresent()) {
         says.accept("sabotage " + defect.label() + ": skipped: " + unsupported.get());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.chaos.cluster.Await;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.cli.dev.SystemCommand;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
 
 /// Tests a line between two network namespaces of its own, which needs root: `far` is a separate
 /// network behind a link of the bridge in `hub`.
+@NeedsRoot
 class DelayLineTest {
 
   private static final Duration DELAY = Duration.ofMillis(80);

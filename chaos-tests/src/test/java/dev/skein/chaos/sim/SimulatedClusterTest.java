@@ -12,14 +12,9 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-@DisabledIfSystemProperty(
-    named = "skein.simulation",
-    matches = "apart",
-    disabledReason = "./verify runs it in a process of its own")
 class SimulatedClusterTest {
   /// `./chaos-tests/simulate` runs more.
   private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 1_000);

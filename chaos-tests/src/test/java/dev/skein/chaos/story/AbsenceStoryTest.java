@@ -87,6 +87,7 @@ final class AbsenceStoryTest {
 
   @Test
   @Order(3)
+  @ReleaseOnly(cheaper = "WrongClockStoryTest")
   void aManagerWhoseClockWasAheadComesBackWhenItIsSetRight() throws Exception {
     var follower = CLUSTER.follower();
     follower.terminate();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.cluster.Script;
 import dev.skein.worker.disk.FileTree;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 /// The commands for experiments and exercises, as users type them, on a local cluster with isolated
 /// nodes. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@NeedsRoot
 class ChaosStoryTest {
 
   private static final String EXPERIMENT =
@@ -146,6 +148,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "ScoreTest, OrderBookTest and ClusterHealthTest")
   void whoGivesUpFindsTheClusterWholeAgainButNoPointsAfterALostWrite() throws Exception {
     skein("chaos", "exercise", "start", "leader-dies", "--seed", "6").ok();
     skein("chaos", "exercise", "submit", "--predict", "3").ok();

@@ -170,6 +170,7 @@ final class CrashStoryTest {
   /// The frozen leader reads these requests when it resumes, and still considers itself the leader.
   @Test
   @Order(5)
+  @ReleaseOnly(cheaper = "ReadRoundsTest, and the short gate pauses the leader")
   void aFrozenLeaderAnswersNothingFromBeforeWhenItThaws() throws Exception {
     var worker = CLUSTER.node("w1").id();
     for (var round = 1; round <= 3; round++) {
@@ -210,6 +211,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(6)
+  @ReleaseOnly(cheaper = "RaftNodeTest.aMemberThatMissedPurgedEntriesCatchesUpBySnapshot")
   void aFollowerFarBehindCatchesUpByASnapshot() throws Exception {
     var late = CLUSTER.follower();
     late.kill();
@@ -243,6 +245,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(7)
+  @ReleaseOnly(cheaper = "RaftNodeTest, and the short gate demotes and promotes")
   void managersArePromotedAndDemotedUnderLoad() throws Exception {
     try (var writers = Writers.start(2, managers)) {
       writers.awaitMore(10, SOON);

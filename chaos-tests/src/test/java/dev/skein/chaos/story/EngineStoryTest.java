@@ -7,6 +7,7 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Shell;
 import dev.skein.chaos.lab.Lab;
 import java.io.IOException;
@@ -28,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Docker's unmodified client works with a worker's containers, and `skein exec` reaches them
 /// through the manager. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
+@NeedsRoot
 final class EngineStoryTest {
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final String WEB = "$(docker ps -qf label=com.docker.swarm.service.name=web)";

@@ -121,6 +121,7 @@ class HostChaosStoryTest {
 
   @Test
   @Order(3)
+  @ReleaseOnly(cheaper = "HostPartitionStoryTest, whose faults end by themselves")
   void whatARunThatWasKilledLeftEndsByItselfOrByStop() throws Exception {
     var longer =
         experiment(
@@ -166,6 +167,7 @@ class HostChaosStoryTest {
   /// Needs openssl.
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "the second step, and the tests of TLS in docker-api")
   void aClusterIsNamedByTcpWithACertificateOfTheClients() throws Exception {
     var m1 = CLUSTER.node("m1");
     var keys = Files.createDirectory(top.resolve("keys"));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.cluster.Script;
 import dev.skein.chaos.lab.Lab;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A node known only by its API is cut off, and recovers although nothing can reach it meanwhile.
 /// Needs root, for the nodes' own networks.
+@NeedsRoot
 class HostPartitionStoryTest {
 
   private static final String EXPERIMENT =

@@ -27,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A private image on its way from a locked registry to a worker, and off it again.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
 class ImageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1).withContainers();
   private static final Duration SOON = Duration.ofMinutes(2);

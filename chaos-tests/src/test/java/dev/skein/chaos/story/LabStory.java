@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Site;
@@ -21,9 +20,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.TempDir;
 
 /// A story about faults in a lab of real daemons, three managers and a worker, with its helper
 /// methods. Needs root, strace and libfaketime.
@@ -39,26 +36,16 @@ abstract class LabStory {
   /// Number of entries after which a manager takes the next snapshot.
   static final int SNAPSHOT_INTERVAL = 100;
 
-  @TempDir static Path directory;
+  /// [SharedLabStoryTest] sets both.
+  static Path directory;
 
   static Lab lab;
 
   @BeforeAll
-  static void start() throws Exception {
-    var swarm =
-        JsonParser.parseString(
-            """
-            {"Raft": {"SnapshotInterval": %d}, "Dispatcher": {"HeartbeatPeriod": 3000000000}}
-            """
-                .formatted(SNAPSHOT_INTERVAL));
-    lab =
-        Lab.create(
-            Launcher.script(), Lab.Plan.of(3, 1).withClocks().withSwarm(swarm.getAsJsonObject()));
-  }
-
-  @AfterAll
-  static void stop() throws Exception {
-    lab.close();
+  static void removeTheServicesOfEarlierStories() throws IOException {
+    for (var service : lab.list("/services")) {
+      remove(service.getAsJsonObject().get("ID").getAsString());
+    }
   }
 
   static Injection inject(String name, LabNode node, Map<String, String> options)

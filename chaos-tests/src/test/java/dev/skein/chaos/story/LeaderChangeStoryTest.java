@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Work in progress continues after a change of leader, because all of its progress is in the
 /// replicated state. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@ReleaseOnly(cheaper = "SimulatedClusterTest changes leaders during all of this")
 final class LeaderChangeStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(3, 2);

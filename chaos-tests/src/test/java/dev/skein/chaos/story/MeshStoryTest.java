@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Scraped;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
@@ -22,7 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /// A published service on two nodes with networks of their own. Needs root.
-@RunsBesideOthers
+@NeedsRoot
 class MeshStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int PORT = 8080;

@@ -7,6 +7,7 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
@@ -32,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// A process calls containers by their service's name, without a pause, on two nodes with networks
 /// of their own. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
+@NeedsRoot
 class OverlayStoryTest {
 
   private static final Duration SOON = Duration.ofMinutes(2);

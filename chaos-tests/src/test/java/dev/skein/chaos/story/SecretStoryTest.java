@@ -31,7 +31,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tasks get their secrets and configs, and no disk does. The tests are consecutive steps on one
 /// node.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
 final class SecretStoryTest {
   @RegisterExtension
   static final TestCluster CLUSTER =

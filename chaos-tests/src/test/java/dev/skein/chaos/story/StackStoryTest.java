@@ -10,6 +10,7 @@ import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Command;
 import dev.skein.chaos.cluster.Docker;
 import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Networks;
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Docker's own client deploys the ten files in `stacks/` to two nodes, each with a network and a
 /// containerd of its own. The tests are consecutive steps. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
+@NeedsRoot
 final class StackStoryTest {
   private static final Duration SOON = Duration.ofMinutes(3);
   private static final Path FILES = Path.of("src/test/resources/stacks").toAbsolutePath();

@@ -22,7 +22,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /// A daemon's files reveal nothing to a thief of the disk, and the daemon serves nothing damaged or
 /// foreign. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
 final class StateAtRestStoryTest {
 
   private static final int SNAPSHOT_ENTRIES = 25;

@@ -15,7 +15,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// A reader follows docs/tutorial.md, and sees what the page shows. Needs root.
-@RunsBesideOthers
 class TutorialStoryTest {
 
   /// The only commands that are not run. `dist/test` installs and purges the package.

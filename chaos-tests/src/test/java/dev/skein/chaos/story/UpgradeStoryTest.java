@@ -25,7 +25,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /// A cluster that an earlier build founded moves to this one. `chaos-tests/upgrade` makes the
 /// earlier build and runs this test.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@EnabledIfEnvironmentVariable(named = "SKEIN_EARLIER", matches = ".+")
+@EnabledIfEnvironmentVariable(
+    named = "SKEIN_EARLIER",
+    matches = ".+",
+    disabledReason = "runs in ./verify --release")
 final class UpgradeStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4);
 

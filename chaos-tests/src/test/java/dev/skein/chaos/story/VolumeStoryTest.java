@@ -24,7 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// Containers with options and volumes, from Skein's and Docker's commands. The tests are
 /// consecutive steps.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
 final class VolumeStoryTest {
   @RegisterExtension
   static final TestCluster CLUSTER =

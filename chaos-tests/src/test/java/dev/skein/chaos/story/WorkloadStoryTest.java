@@ -31,6 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A workload continues while managers die, hang and return, and all checks hold.
+@ReleaseOnly(cheaper = "the short gate, and LinearizabilityTest for forged histories")
 final class WorkloadStoryTest {
   private static final Duration SOON = Duration.ofMinutes(5);
 

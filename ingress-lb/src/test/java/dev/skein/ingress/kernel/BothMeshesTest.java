@@ -27,7 +27,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -36,6 +38,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// What the proxy and the kernel do alike, between network namespaces. Needs root.
 @ParameterizedClass(name = "kernel={0}")
 @ValueSource(booleans = {true, false})
+@Tag("root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class BothMeshesTest {
   @Parameter boolean kernel;
   private Site site;

@@ -16,12 +16,14 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// `certs.d` leads to real registries.
+@Tag("root")
 class RegistriesTest {
   private static final RegistryAuth LOGIN =
       RegistryAuth.newBuilder().setUsername("skein").setPassword(PrivateRegistry.PASSWORD).build();

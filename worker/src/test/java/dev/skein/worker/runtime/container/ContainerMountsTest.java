@@ -18,9 +18,11 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Mounts and volumes on a real containerd, and what crashes leave of them.
+@Tag("root")
 class ContainerMountsTest {
   // Null without root.
   private static ContainerLab lab;

@@ -19,9 +19,11 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// On a real containerd, which all tests share. Each has tasks of its own.
+@Tag("root")
 class ContainerRuntimeTest {
 
   // Null without root.

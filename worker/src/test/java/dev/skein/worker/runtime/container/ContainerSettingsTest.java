@@ -12,9 +12,11 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// A container's settings, as its program sees them on a real containerd.
+@Tag("root")
 class ContainerSettingsTest {
   // Null without root.
   private static ContainerLab lab;

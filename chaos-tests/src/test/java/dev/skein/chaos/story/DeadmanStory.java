@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /// Faults whose injecting process is killed, or that undo themselves, leave the cluster as it was
 /// before. `DeadmanTest` tests the dead-man process alone.
-class DeadmanStoryTest extends LabStory {
+abstract class DeadmanStory extends LabStory {
 
   /// Only daemons of the other build have this in their environment.
   private static final String OTHER_BUILD = "SKEIN_TEST_BUILD=other";
@@ -37,6 +37,7 @@ class DeadmanStoryTest extends LabStory {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "DeadmanTest")
   void aDamagedSnapshotIsWholeAgainWhenWhoeverDamagedItIsKilled() throws Exception {
     makeEntries(2 * SNAPSHOT_INTERVAL);
     var node = lab.followers(SOON).getFirst();
@@ -70,6 +71,7 @@ class DeadmanStoryTest extends LabStory {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "DeadmanTest, and PackageStoryTest replaces builds")
   void anotherBuildTakesOverAManagersStateAndGivesItBack() throws Exception {
     var manager = lab.followers(SOON).getFirst();
     create("taken-over", 4, "sleep 1000", "{}");
@@ -149,7 +151,7 @@ class DeadmanStoryTest extends LabStory {
     } finally {
       process.destroyForcibly().waitFor();
     }
-    lab.await(new Condition("nothing is in force", DeadmanStoryTest::inForce), SOON);
+    lab.await(new Condition("nothing is in force", DeadmanStory::inForce), SOON);
     lab.await(Condition.ready(), SOON);
   }
 

@@ -1,13 +1,13 @@
 package dev.skein.chaos.story;
 
 import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.chaos.story.SharedClusterStoryTest.CLUSTER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.HttpLoad;
 import dev.skein.chaos.cluster.Tasks;
-import dev.skein.chaos.cluster.TestCluster;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,14 +16,11 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Clients that keep their connections and send requests at full speed lose none when replicas are
 /// taken away on purpose (docs/draining.md). The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-final class KeptConnectionStoryTest {
-
-  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 2);
+abstract class KeptConnectionStory {
 
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int WEB = 8096;
@@ -81,6 +78,7 @@ final class KeptConnectionStoryTest {
 
   @Test
   @Order(2)
+  @ReleaseOnly(cheaper = "the other steps end replicas in the same way")
   void anUpdateThatStopsFirst() throws Exception {
     losesNothing(
         () ->
@@ -95,6 +93,7 @@ final class KeptConnectionStoryTest {
 
   @Test
   @Order(3)
+  @ReleaseOnly(cheaper = "the other steps end replicas in the same way")
   void aRollback() throws Exception {
     losesNothing(() -> cli().ok("service", "rollback", "web"));
   }

@@ -1,6 +1,7 @@
 package dev.skein.chaos.story;
 
 import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.chaos.story.SharedClusterStoryTest.CLUSTER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
@@ -8,7 +9,6 @@ import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Http;
 import dev.skein.chaos.cluster.HttpLoad;
 import dev.skein.chaos.cluster.Tasks;
-import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.io.IOException;
 import java.net.Socket;
@@ -19,15 +19,11 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Services scale with their load, and replicas move to better nodes. The tests are consecutive
 /// steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
-final class ScaleStoryTest {
-
-  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 2);
+abstract class ScaleStory {
 
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int WEB = 8080;
@@ -107,6 +103,7 @@ final class ScaleStoryTest {
 
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "the second step, and SimulatedClusterTest")
   void aServiceFollowsTheCpuThatItUsesUpAndDown() throws Exception {
     cli.ok(words("service autoscale --max 3 --target-cpu 10% --scale-down-delay 3s web"));
     Tasks.awaitRunning(m1, "web", 1);
@@ -121,6 +118,7 @@ final class ScaleStoryTest {
 
   @Test
   @Order(5)
+  @ReleaseOnly(cheaper = "the second step, and SimulatedClusterTest")
   void aServiceFollowsTheRateOfItsConnectionsUpAndDown() throws Exception {
     cli.ok("service", "autoscale", "--target-rps", "2", "web");
     try (var load = HttpLoad.start(1, CLUSTER.nodes(), WEB)) {
@@ -160,6 +158,7 @@ final class ScaleStoryTest {
 
   @Test
   @Order(7)
+  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
   void consolidationShowsWhichNodesCouldBeEmptiedAndEmptiesThem() throws Exception {
     assertThat(cli.ok("swarm", "consolidate", "--dry-run"))
         .contains("stays: ", "reserves neither CPU nor memory");
@@ -197,6 +196,7 @@ final class ScaleStoryTest {
 
   @Test
   @Order(8)
+  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
   void aServiceSpreadsByItselfOntoNodesThatReturnOrJoin() throws Exception {
     cli.ok("swarm", "update", "--auto-rebalance");
     var returning = CLUSTER.node("w2");
@@ -231,6 +231,7 @@ final class ScaleStoryTest {
 
   @Test
   @Order(9)
+  @ReleaseOnly(cheaper = "the planners' tests, and SimulatedClusterTest")
   void ephemeralWorkersAreForgottenOnceTheyAreGone() throws Exception {
     // The other worker was made ephemeral when it joined.
     cli.ok("node", "update", "--ephemeral", "--ephemeral-after", "2s", "w2");

@@ -1,13 +1,13 @@
 package dev.skein.chaos.story;
 
 import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.chaos.story.SharedClusterStoryTest.CLUSTER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Http;
 import dev.skein.chaos.cluster.Tasks;
-import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.io.IOException;
 import java.util.List;
@@ -16,14 +16,10 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Health checks as users see them. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@RunsBesideOthers
-final class HealthStoryTest {
-
-  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1);
+abstract class HealthStory {
 
   private static final int WEB = 8080;
 

@@ -1,13 +1,13 @@
 package dev.skein.chaos.story;
 
 import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.chaos.story.SharedClusterStoryTest.CLUSTER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.HttpLoad;
 import dev.skein.chaos.cluster.Tasks;
-import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import java.time.Duration;
 import java.util.Set;
@@ -15,14 +15,11 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// Services are replaced and moved without their clients noticing. The tests are consecutive steps
 /// on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-final class RolloutStoryTest {
-
-  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 3);
+abstract class RolloutStory {
 
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final int WEB = 8090;
@@ -159,7 +156,7 @@ final class RolloutStoryTest {
         .contains("job complete");
     assertThat(
             cli.ok(words("service ls --filter mode=global-job --format '{{.Name}} {{.Replicas}}'")))
-        .isEqualTo("everywhere 0/0 (4/4 completed)");
+        .isEqualTo("everywhere 0/0 (3/3 completed)");
     assertThat(
             cli.fails(
                 words(

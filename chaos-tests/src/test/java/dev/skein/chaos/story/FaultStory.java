@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Faults that take more than a signal or a packet filter rule, in a lab of real daemons: they have
 /// the promised effect, and the cluster survives them.
-class FaultStoryTest extends LabStory {
+abstract class FaultStory extends LabStory {
 
   private static final String TOOK_OVER = "took over the leader's snapshot";
 
@@ -39,6 +39,7 @@ class FaultStoryTest extends LabStory {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "DelayLineTest, and the short gate delays the leader")
   void withAFarLeaderTheClusterWorksAndAllIsNearAgainAtTheEnd() throws Exception {
     var leader = lab.leader(SOON);
     awaitNear(leader);
@@ -56,6 +57,7 @@ class FaultStoryTest extends LabStory {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "StorageWatchTest, and the short gate fails fsync")
   void aLeaderThatCanNotFsyncEndsAndNothingThatWasAcknowledgedIsLost() throws Exception {
     var leader = lab.leader(SOON);
     var acknowledged = new ArrayList<String>();
@@ -113,6 +115,7 @@ class FaultStoryTest extends LabStory {
   /// Ratis does not fsync a snapshot that it receives.
   @ParameterizedTest
   @ValueSource(strings = {"demote", "kill"})
+  @ReleaseOnly(cheaper = "DurabilityTest")
   void powerThatFailsAfterAManagerTookOverTheLeadersSnapshotTakesNothingOfIt(String absence)
       throws Exception {
     var followers = lab.followers(SOON);
@@ -161,6 +164,7 @@ class FaultStoryTest extends LabStory {
   /// Timers don't wait for an hour, neither while the clock is wrong nor when it is right again.
   @ParameterizedTest
   @CsvSource({"leader, +1h", "leader, -1h", "worker, +1h", "worker, -1h"})
+  @ReleaseOnly(cheaper = "the short gate moves the leader's clock")
   void aClockThatJumpsGivesNobodyUpAndMakesNobodyWait(String who, String by) throws Exception {
     var node = who.equals("leader") ? lab.leader(SOON) : lab.workers().getFirst();
     create("steady", "sleep 1000", "{}");
@@ -199,6 +203,7 @@ class FaultStoryTest extends LabStory {
   }
 
   @Test
+  @ReleaseOnly(cheaper = "the short gate moves the leader's clock")
   void aClockThatJumpsAgainAndAgainIsRightAtTheEnd() throws Exception {
     var leader = lab.leader(SOON);
     create("jumped", "sleep 1000", "{}");

@@ -20,7 +20,7 @@ import java.util.zip.ZipFile;
 import org.junit.jupiter.api.Test;
 
 /// `skein doctor` and `skein support-bundle` in a cluster that gets worse and worse.
-class DoctorStoryTest extends LabStory {
+abstract class DoctorStory extends LabStory {
   private static final String PLANTED = "PLANTED";
 
   @Test

@@ -44,6 +44,7 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
           <showWarnings>false</showWarnings>
+          <compilerArgument combine.self="override"/>
           <compilerArgs combine.self="override"/>
           <annotationProcessorPaths combine.self="override"/>
           <proc>none</proc>

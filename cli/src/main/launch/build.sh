@@ -4,6 +4,22 @@ fail() {
   exit 1
 }
 
+failed='Maven failed'
+
+# Reads Maven's messages, and names each module as it begins. Fails if Maven did.
+show_progress() {
+  begun=$(date +%s)
+  while read -r line; do
+    case $line in
+      *'Building skein-'*) module=${line#*skein-} && step="${module%% *} [${line##*\[}" ;;
+      *'(prepare-launch)'*) step='start-up cache' ;;
+      "$failed") return 1 ;;
+      *) continue ;;
+    esac
+    printf 'skein: %3d s  %s\n' $(($(date +%s) - begun)) "$step" >&2
+  done
+}
+
 # Of several commands that start together, one builds.
 mkdir -p "$target"
 exec 9>"$target/.build-lock"
@@ -12,10 +28,15 @@ stale || exit 0
 
 need_jdk
 command -v mvn >/dev/null 2>&1 || fail "must be built, which needs Maven 3.8.7 or newer: apt-get install maven"
-echo "skein: building, this takes a few minutes..." >&2
-cd "$root" && mvn -q -pl chaos-tests -am package -Dmaven.test.skip=true \
-  -Dspotless.check.skip=true -Dexec.skip=true >&2 || {
+echo "skein: building; the first time takes about two minutes, and downloads libraries" >&2
+. "$scripts/maven.sh"
+cd "$root" || exit
+log=$target/build.log
+# Training the daemon's start-up cache would take longer than the rest. `mvn package` makes that cache.
+export SKEIN_TRAIN=client
+{ unchecked_maven -pl chaos-tests -am package 2>&1 || printf '\n%s\n' "$failed"; } | tee "$log" | show_progress || {
   # Otherwise the next command would run half a build.
   rm -f "$target/launch.sh"
-  fail "the build failed; see the messages above"
+  grep '^\[ERROR\]' "$log" >&2 || tail -n 20 "$log" >&2
+  fail "the build failed; all its messages are in $log"
 }

@@ -4,23 +4,30 @@
 #
 # A cache's name has the hash of the jars, because a JVM may run stale classes from the cache of a jar
 # that has changed. A cache that can't be made is not fatal: what it is for then starts more slowly.
+# SKEIN_TRAIN=client leaves out the daemon's cache, which takes most of the time.
 set -eu
 target=$(cd "$1" && pwd)
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/find-jdk.sh"
 . "$here/jvm-flags.sh"
 
-rm -f "$target"/client-*.aot* "$target"/daemon-*.aot* "$target/launch.sh"
+rm -f "$target/launch.sh"
 need_jdk
 sh "$here/release.sh" >"$target/release"
 
-picocli=$(ls "$target"/lib/picocli-*.jar)
-"$java" -cp "$picocli" "$here/AddStackMaps.java" "$picocli"
-# Netty makes a provider of Bouncy Castle's wherever it finds one, which costs a start a tenth of a
-# second. Certificates are made without.
-for signed in "$target"/lib/bc*.jar; do
-  "$java" "$here/Unsign.java" "$signed" org.bouncycastle.jce.provider.BouncyCastleProvider
-done
+# A library is converted only after Maven has copied it, because each conversion starts a JVM.
+converted=$target/.converted
+if [ ! -f "$converted" ] || [ -n "$(find "$target/lib" \( -name 'picocli-*' -o -name 'bc*' \) -cnewer "$converted")" ]; then
+  picocli=$(ls "$target"/lib/picocli-*.jar)
+  "$java" -XX:TieredStopAtLevel=1 -cp "$picocli" "$here/AddStackMaps.java" "$picocli"
+  # Netty makes a provider of Bouncy Castle's wherever it finds one, which costs a start a tenth of a
+  # second. Certificates are made without.
+  for signed in "$target"/lib/bc*.jar; do
+    "$java" -XX:TieredStopAtLevel=1 "$here/Unsign.java" "$signed" org.bouncycastle.jce.provider.BouncyCastleProvider
+  done
+  # A package, which names its own runtime, must not hold this file.
+  [ $# -gt 1 ] || touch "$converted"
+fi
 
 # The caches serve only the runtime that made them.
 java=${2:-$java}
@@ -36,14 +43,28 @@ keep() {
 }
 
 client_cache=$target/client-$hash.aot
-# shellcheck disable=SC2086 # Flags are words.
-"$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.client=true -cp "$client_jars" \
-  dev.skein.cli.train.Train >/dev/null 2>&1 || true
-keep "$client_cache"
-
 daemon_cache=$target/daemon-$hash.aot
 manager_cache=$target/daemon-$hash-manager.aot
-. "$here/train-daemon.sh"
+
+# A cache also records its jars' times and the JVM, and depends on the flags.
+for cache in "$target"/*.aot*; do
+  case $cache in
+    "$client_cache" | "$daemon_cache" | "$manager_cache")
+      [ -n "$(find "$target/skein-cli.jar" "$target"/lib/*.jar "$here/jvm-flags.sh" "$java" -cnewer "$cache")" ] || continue
+      ;;
+  esac
+  rm -f "$cache"
+done
+
+if [ ! -f "$client_cache" ]; then
+  # shellcheck disable=SC2086 # Flags are words.
+  "$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.client=true -cp "$client_jars" \
+    dev.skein.cli.train.Train >/dev/null 2>&1 || true
+  keep "$client_cache"
+fi
+if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ]; }; then
+  . "$here/train-daemon.sh"
+fi
 
 {
   echo "client_cache=${client_cache##*/}"

@@ -35,7 +35,7 @@ class LauncherTest {
     Path launch = Files.createDirectories(checkout.resolve("cli/src/main/launch"));
     Files.copy(REPOSITORY.resolve("skein"), checkout.resolve("skein"));
     assertThat(checkout.resolve("skein").toFile().setExecutable(true)).isTrue();
-    for (String script : List.of("find-jdk.sh", "jvm-flags.sh", "build.sh", "run.sh")) {
+    for (String script : List.of("find-jdk.sh", "jvm-flags.sh", "build.sh", "maven.sh", "run.sh")) {
       Files.copy(REPOSITORY.resolve("cli/src/main/launch/" + script), launch.resolve(script));
     }
     Files.writeString(checkout.resolve("pom.xml"), "");
@@ -130,23 +130,41 @@ class LauncherTest {
   @Test
   void aNewerSourceIsBuiltFirst() throws Exception {
     Path tools = Files.createDirectories(directory.resolve("tools"));
-    script(tools.resolve("mvn"), "echo \"mvn $*\"; touch cli/target/launch.sh");
+    script(
+        tools.resolve("mvn"),
+        "echo \"mvn $*\"; echo '[INFO] Building skein-cli 1 [9/12]'; touch cli/target/launch.sh");
     Map<String, String> path =
         Map.of("PATH", tools + ":" + System.getenv("PATH"), "SKEIN_JAVA_HOME", jdk.toString());
-    assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("mvn");
+    assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
     Path source = Files.writeString(checkout.resolve("cli/src/main/New.java"), "");
     Files.setLastModifiedTime(
         source, java.nio.file.attribute.FileTime.fromMillis(System.currentTimeMillis() + 5_000));
     assertThat(run(checkout.resolve("skein"), path, "version").output())
         .contains("skein: building")
-        .contains("mvn -q -pl chaos-tests -am package -Dmaven.test.skip=true");
+        .contains(" s  cli [9/12]");
+    assertThat(checkout.resolve("cli/target/build.log")).content().contains("-Dskein.unchecked");
     assertThat(
             run(
                     checkout.resolve("skein"),
                     Map.of("PATH", path.getOrDefault("PATH", ""), "SKEIN_NO_BUILD", "1"),
                     "version")
                 .output())
-        .doesNotContain("mvn");
+        .doesNotContain("building");
+  }
+
+  @Test
+  void aFailedBuildShowsItsErrorsAndRunsNothing() throws Exception {
+    Path tools = Files.createDirectories(directory.resolve("tools"));
+    script(tools.resolve("mvn"), "echo '[INFO] noise'; echo '[ERROR] New.java: broken'; exit 1");
+    Files.delete(checkout.resolve("cli/target/skein-cli.jar"));
+    Map<String, String> path =
+        Map.of("PATH", tools + ":" + System.getenv("PATH"), "SKEIN_JAVA_HOME", jdk.toString());
+    Result result = run(checkout.resolve("skein"), path, "version");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.output())
+        .contains("[ERROR] New.java: broken", "the build failed")
+        .doesNotContain("noise", "dev.skein.cli.Main");
+    assertThat(checkout.resolve("cli/target/launch.sh")).doesNotExist();
   }
 
   @Test

@@ -55,10 +55,11 @@ final class CertificateRenewer implements AutoCloseable {
   private final Thread thread;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition wake = lock.newCondition();
+  private final Object storing = new Object();
   // Why the last attempt failed, as logged. Renewer thread only.
   private String told = "";
   private boolean asked;
-  private boolean closed;
+  private volatile boolean closed;
 
   /// @param manager connects to any manager; called for each attempt
   /// @param renewed receives each new identity once it is in use
@@ -95,6 +96,7 @@ final class CertificateRenewer implements AutoCloseable {
     }
   }
 
+  /// No certificate is written afterwards: a node that leaves the swarm deletes the file next.
   @Override
   public void close() {
     lock.lock();
@@ -104,7 +106,9 @@ final class CertificateRenewer implements AutoCloseable {
     } finally {
       lock.unlock();
     }
-    thread.interrupt();
+    synchronized (storing) {
+      thread.interrupt();
+    }
   }
 
   private void run() {
@@ -178,7 +182,12 @@ final class CertificateRenewer implements AutoCloseable {
     var _ = issueOwn();
     try {
       var identity = Enrolment.renew(manager.get());
-      store.save(identity);
+      synchronized (storing) {
+        if (closed) {
+          return false;
+        }
+        store.save(identity);
+      }
       tls.use(identity);
       LOG.info(
           "certificate renewed, valid until {}", identity.certificate().getNotAfter().toInstant());

@@ -30,6 +30,7 @@ import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.WrappingKey;
+import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.inprocess.InProcessChannelBuilder;
@@ -43,9 +44,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -132,6 +135,35 @@ final class CertificateRenewerTest {
       }
     }
     assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofSeconds(1));
+  }
+
+  @Test
+  void aCertificateThatArrivesAfterTheNodeHasLeftIsNotWritten() throws Exception {
+    var file = directory.resolve("identity.pem");
+    var expired = authority.issue("w1", NodeRole.NODE_ROLE_WORKER, "c1", ISSUED);
+    var asking = new CompletableFuture<Thread>();
+    var left = new CompletableFuture<Channel>();
+    Supplier<Channel> late =
+        () -> {
+          asking.complete(Thread.currentThread());
+          var reached = left.join();
+          // As if the answer had come just before the interrupt.
+          var _ = Thread.interrupted();
+          return reached;
+        };
+    var tls = new NodeTls(expired, () -> LATER);
+    var own = own(ClusterState.empty());
+    var renewer =
+        new CertificateRenewer(
+            tls, new IdentityStore(file), late, own, renewed::add, () -> LATER, random);
+    renewer.start();
+    var thread = asking.get(WAIT_SECONDS, TimeUnit.SECONDS);
+
+    renewer.close();
+    left.complete(channel);
+
+    assertThat(thread.join(Duration.ofSeconds(WAIT_SECONDS))).isTrue();
+    assertThat(file).doesNotExist();
   }
 
   @Test

@@ -14,6 +14,7 @@ import dev.skein.state.Backup;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.UnlockKey;
+import dev.skein.worker.WorkerNode;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -89,6 +90,8 @@ final class SurvivingNodes {
     var address = NodeAddresses.withPort(remote);
     var identity = renew(files.identityStore().load().orElseThrow(), address);
     stop.run();
+    // An old manager that still leads would take the node back.
+    WorkerNode.forgetManagers(files.worker());
     var record = files.readRecord().orElseThrow().toBuilder().clearManagers().addManagers(address);
     if (identity.subject().role() == NodeRole.NODE_ROLE_WORKER) {
       if (!record.getRaftId().isEmpty()) {

@@ -57,6 +57,8 @@ public final class WorkerNode implements AutoCloseable {
   /// How often the node's description is updated: processors and memory can change at run time.
   static final Duration DESCRIBE_PERIOD = Duration.ofSeconds(30);
 
+  private static final String JOURNAL = "journal";
+
   private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
 
   private final Runtimes runtimes;
@@ -170,7 +172,7 @@ public final class WorkerNode implements AutoCloseable {
               runtimes.byName(),
               networks,
               driver,
-              FileJournal.open(config.directory().resolve("journal")),
+              FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);
       networks.start();
@@ -319,6 +321,12 @@ public final class WorkerNode implements AutoCloseable {
 
   private @Nullable Agent present() {
     return agent.isDone() && !agent.isCompletedExceptionally() ? agent.join() : null;
+  }
+
+  /// Makes the next worker in a directory contact only the managers of its [WorkerConfig]. No
+  /// worker may run there now.
+  public static void forgetManagers(Path directory) throws IOException {
+    FileJournal.forgetManagers(directory.resolve(JOURNAL));
   }
 
   /// Stops every task because the node leaves the cluster. Bound the wait: the managers may be

@@ -101,9 +101,15 @@ final class BackupStoryTest {
     restore(first, address).ok();
     second.resume();
 
-    for (var node : List.of(worker, second)) {
-      node.cli().ok("swarm", "rejoin", address);
-    }
+    Await.soon("m2 leads the old swarm", () -> second.cli().ok("node", "ls"));
+
+    worker.cli().ok("swarm", "rejoin", address);
+    Await.soon(
+        "w1 has left the old leader",
+        () ->
+            assertThat(first.cli().ok(words("node inspect -f {{.Status.State}} w1")))
+                .isEqualTo("ready"));
+    second.cli().ok("swarm", "rejoin", address);
 
     assertThat(second.data().resolve("raft")).doesNotExist();
     assertThat(second.data().resolve("superseded").toFile().list()).hasSize(2);

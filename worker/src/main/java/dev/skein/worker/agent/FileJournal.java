@@ -9,6 +9,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.SetAside;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -54,6 +55,15 @@ public final class FileJournal implements Journal {
     var journal = new FileJournal(directory);
     journal.writer.start();
     return journal;
+  }
+
+  /// Deletes the managers' addresses from a journal that is not open.
+  public static void forgetManagers(Path directory) throws IOException {
+    if (Files.isDirectory(directory) && Files.deleteIfExists(directory.resolve(MANAGERS))) {
+      try (var channel = FileChannel.open(directory)) {
+        channel.force(true);
+      }
+    }
   }
 
   @Override

@@ -27,7 +27,8 @@ class TemplatePropertyTest extends ParserProperties {
       JsonParser.parseString(
           """
           {"Name": "web", "Slot": 3, "Ratio": 0.25, "Up": true, "None": null,
-           "Args": ["a", "b c", ""], "Labels": {"tier": "front", "a.b": "Straße"}}""");
+           "Args": ["a", "b c", ""], "Labels": {"tier": "front", "a.b": "Straße"}}\
+          """);
 
   @Override
   Arbitrary<String> wellFormed() {

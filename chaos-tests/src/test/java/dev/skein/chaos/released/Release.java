@@ -62,7 +62,9 @@ public record Release(Path directory) {
     var lost = recorded.stream().filter(entry -> !kept.contains(entry)).toList();
     assertThat(lost)
         .withFailMessage(
-            "%s of release %s: these entries are gone or have changed (see docs/compatibility.md):\n  %s",
+            "%s of release %s: these entries are gone or have changed (see"
+                + " docs/compatibility.md):\n"
+                + "  %s",
             what, this, String.join("\n  ", lost))
         .isEmpty();
   }

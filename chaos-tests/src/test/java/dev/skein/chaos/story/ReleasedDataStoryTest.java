@@ -30,7 +30,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /// This build's daemons start on the data of each release, as after a power failure.
 /// `chaos-tests/record-release` shows what the data holds.
-@RunsBesideOthers
 final class ReleasedDataStoryTest {
   private static final boolean ROOT = System.getProperty("user.name").equals("root");
 

@@ -1,9 +1,9 @@
 package dev.skein.chaos.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.chaos.cluster.Await;
+import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.docs.Checkout;
 import dev.skein.chaos.docs.Transcript;
@@ -15,6 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// A reader follows docs/tutorial.md, and sees what the page shows. Needs root.
+@NeedsRoot
 class TutorialStoryTest {
 
   /// The only commands that are not run. `dist/test` installs and purges the package.
@@ -34,8 +35,6 @@ class TutorialStoryTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(
-        System.getProperty("user.name").equals("root"), "namespaces and containerd are for root");
     machines = new TutorialMachines();
     machines.start();
   }

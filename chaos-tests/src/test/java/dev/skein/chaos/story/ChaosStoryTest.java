@@ -87,6 +87,7 @@ class ChaosStoryTest {
 
   @Test
   @Order(2)
+  @ReleaseOnly(cheaper = "QuorumTest")
   void anExperimentThatWouldHurtAMajorityIsRefused() throws Exception {
     var two =
         Files.writeString(

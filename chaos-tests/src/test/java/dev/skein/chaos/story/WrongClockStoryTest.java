@@ -5,18 +5,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.TestCluster;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// Clusters founded while their clocks are wrong. Needs libfaketime.
 final class WrongClockStoryTest {
 
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
 
-  @ParameterizedTest
-  @CsvSource({"future, +3650d", "past, -20780d"})
-  void aClusterGoesOnWhenItsClocksAreSetRight(String name, String wrong) throws Exception {
+  @Test
+  void aClusterOfTheFutureGoesOnWhenItsClocksAreSetRight() throws Exception {
+    goesOn("future", "+3650d");
+  }
+
+  @Test
+  @ReleaseOnly(cheaper = "AbsenceStoryTest, whose certificates have expired too")
+  void aClusterOfThePastGoesOnWhenItsClocksAreSetRight() throws Exception {
+    goesOn("past", "-20780d");
+  }
+
+  private static void goesOn(String name, String wrong) throws Exception {
     var founder = CLUSTER.addStranger(name + "-m1");
     var manager = CLUSTER.addStranger(name + "-m2");
     var worker = CLUSTER.addStranger(name + "-w1");

@@ -77,7 +77,9 @@ void readReports(Path directory) throws Exception {
       tests.forEach(this::count);
       if (!tests.isEmpty()) {
         var outermost = className(tests.getFirst()).split("\\$", -1)[0];
-        secondsByClass.merge(outermost, Double.parseDouble(suite.getAttribute("time")), Math::max);
+        // JUnit's own reports group the digits.
+        var seconds = Double.parseDouble(suite.getAttribute("time").replace(",", ""));
+        secondsByClass.merge(outermost, seconds, Math::max);
       }
     }
   }

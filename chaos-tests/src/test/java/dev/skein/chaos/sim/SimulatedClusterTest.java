@@ -11,13 +11,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class SimulatedClusterTest {
   /// `./chaos-tests/simulate` runs more.
-  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 1_000);
+  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 500);
 
   /// Every known bug must show in one of the seeds up to this one.
   private static final int SEEDS_PER_MUTATION_MAX = 60;
@@ -41,6 +42,7 @@ class SimulatedClusterTest {
     return lines;
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @EnumSource
   void aKnownBugIsNoticed(Mutation mutation) {

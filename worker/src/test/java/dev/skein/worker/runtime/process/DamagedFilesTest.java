@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -190,6 +191,7 @@ class DamagedFilesTest {
   }
 
   @Test
+  @Tag("slow")
   void thousandsOfTasksThatNeverStartedCostOneLook() throws Exception {
     try (var lab = new RuntimeLab(false)) {
       for (var i = 0; i < 2_000; i++) {

@@ -11,6 +11,7 @@ show_progress() {
   begun=$(date +%s)
   while read -r line; do
     case $line in
+      *'Building skein-parent'*) continue ;;
       *'Building skein-'*) module=${line#*skein-} && step="${module%% *} [${line##*\[}" ;;
       *'(prepare-launch)'*) step='start-up cache' ;;
       "$failed") return 1 ;;
@@ -28,7 +29,7 @@ stale || exit 0
 
 need_jdk
 command -v mvn >/dev/null 2>&1 || fail "must be built, which needs Maven 3.8.7 or newer: apt-get install maven"
-echo "skein: building; the first time takes about two minutes, and downloads libraries" >&2
+echo "skein: building; the first build downloads libraries and takes a minute or two" >&2
 . "$scripts/maven.sh"
 cd "$root" || exit
 log=$target/build.log

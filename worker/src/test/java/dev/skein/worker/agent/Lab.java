@@ -394,7 +394,11 @@ final class Lab implements AutoCloseable {
   // ---- Waiting
 
   void awaitObserved(String taskId, TaskState state) {
-    await(taskId + " is " + state, () -> observed(taskId) == state);
+    try {
+      await(taskId + " is " + state, () -> observed(taskId) == state);
+    } catch (AssertionError e) {
+      throw new AssertionError(taskId + " is not " + state + ": " + store.state().task(taskId), e);
+    }
   }
 
   /// Assigns a new task and waits until it runs.

@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,6 +31,7 @@ final class RestartTest {
 
   @TempDir Path directory;
   private final Lab lab = new Lab(Duration.ofMillis(200));
+  private final List<TaskRuntime> open = new ArrayList<>();
 
   @BeforeEach
   void oneManagerLeads() throws Exception {
@@ -41,6 +43,8 @@ final class RestartTest {
   @AfterEach
   void close() throws IOException {
     lab.close();
+    // An open runtime would keep its claim on the cgroup, and leave the next test's without one.
+    open.forEach(TaskRuntime::close);
     // Whatever a failed test left running.
     try (var left = openRuntime()) {
       for (var id : left.adopt().keySet()) {
@@ -57,11 +61,14 @@ final class RestartTest {
   }
 
   private Lab.Worker start() throws IOException {
-    return lab.worker("w1", openRuntime(), FileJournal.open(directory.resolve("journal")), "m1");
+    var runtime = openRuntime();
+    open.add(runtime);
+    return lab.worker("w1", runtime, FileJournal.open(directory.resolve("journal")), "m1");
   }
 
-  private static void kill(Lab.Worker worker) {
+  private void kill(Lab.Worker worker) {
     worker.kill();
+    open.remove(worker.runtime);
     worker.runtime.close();
   }
 

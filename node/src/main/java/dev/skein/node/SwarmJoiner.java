@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.skein.api.ApiException;
 import dev.skein.manager.ca.JoinToken;
+import dev.skein.model.Defaults;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.IssueCertificateRequest;
@@ -174,10 +175,17 @@ final class SwarmJoiner {
                     || status.getCode() == Status.Code.DEADLINE_EXCEEDED
                 ? new ApiException(
                     503,
-                    "could not reach the manager at %s: %s".formatted(remote, Enrolment.reason(e)))
+                    "could not reach the manager at %s: %s%s"
+                        .formatted(remote, Enrolment.reason(e), portAdvice(remote)))
                 : new ApiException(400, String.valueOf(status.getDescription()));
       }
     }
     throw requireNonNull(last);
+  }
+
+  private static String portAdvice(String remote) {
+    return remote.endsWith(":" + Defaults.RPC_PORT)
+        ? ""
+        : ". Managers listen on port " + Defaults.RPC_PORT + " by default";
   }
 }

@@ -13,12 +13,15 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
 import java.util.Base64;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /// A client for the daemon's API: Docker's Engine API, and Skein's own below `/skein/`. It keeps
@@ -283,7 +286,12 @@ public final class EngineClient implements Closeable {
           watch.fired
               ? "The daemon at %s did not answer within %d s. It may be stopped or overloaded: look at its log."
                   .formatted(endpoint, timeoutSeconds)
-              : "The connection to the daemon at " + endpoint + " broke: " + e.getMessage() + ".",
+              : "The connection to the daemon at "
+                  + endpoint
+                  + " broke: "
+                  + e.getMessage()
+                  + "."
+                  + plainTcpAdvice(),
           method,
           target,
           body,
@@ -321,14 +329,38 @@ public final class EngineClient implements Closeable {
     try {
       return HttpConnection.open(endpoint, tls);
     } catch (IOException e) {
-      String hint =
-          endpoint instanceof Endpoint.Unix && isDenied(e)
-              ? " You may not use this socket: run as its owner or as root."
-              : " Is the daemon running?";
-      String detail = endpoint instanceof Endpoint.Tcp ? " (" + e.getMessage() + ")" : "";
       throw new UnreachableException(
-          "Cannot connect to the Skein daemon at " + endpoint + "." + hint + detail, e);
+          "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
     }
+  }
+
+  private String advice(IOException e) {
+    if (endpoint instanceof Endpoint.Unix) {
+      return isDenied(e)
+          ? "You may not use this socket: run as its owner or as root."
+          : "Is the daemon running?";
+    }
+    if (e instanceof FileSystemException file) {
+      return "The TLS file %s %s."
+          .formatted(
+              file.getFile(),
+              e instanceof NoSuchFileException ? "does not exist" : "can't be read");
+    }
+    if (e instanceof SSLException) {
+      Throwable cause = e;
+      while (cause.getCause() != null) {
+        cause = cause.getCause();
+      }
+      return "The TLS handshake failed: %s. Check that this is the port of the daemon's --api-listen, and that both sides' certificates come from one authority."
+          .formatted(cause.getMessage());
+    }
+    return "Is the daemon running? (" + e.getMessage() + ")";
+  }
+
+  private String plainTcpAdvice() {
+    return endpoint instanceof Endpoint.Tcp && tls == null
+        ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert and --tlskey."
+        : "";
   }
 
   private static boolean isDenied(IOException e) {

@@ -100,7 +100,11 @@ public record PublishedPort(
     int dash = text.indexOf('-');
     int from = port(dash < 0 ? text : text.substring(0, dash), which);
     int to = dash < 0 ? from : port(text.substring(dash + 1), which);
-    if (to < from || to - from >= RANGE_MAX) {
+    if (to < from) {
+      throw new IllegalArgumentException(
+          "invalid " + which + " port range: " + text + " (it ends before it begins)");
+    }
+    if (to - from >= RANGE_MAX) {
       throw new IllegalArgumentException(
           "invalid " + which + " port range: " + text + " (at most " + RANGE_MAX + " ports)");
     }

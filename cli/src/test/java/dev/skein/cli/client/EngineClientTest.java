@@ -2,6 +2,7 @@ package dev.skein.cli.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.gson.JsonArray;
 import dev.skein.cli.train.CannedDaemon;
@@ -21,6 +22,7 @@ import java.util.ArrayDeque;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -138,7 +140,8 @@ class EngineClientTest {
       Thread peer = Thread.ofPlatform().start(() -> answerOnce(server, answer));
       assertThatThrownBy(() -> client.object("/info"))
           .isInstanceOf(UnreachableException.class)
-          .hasMessageContaining("The connection to the daemon at tcp://127.0.0.1:");
+          .hasMessageContaining("The connection to the daemon at tcp://127.0.0.1:")
+          .hasMessageContaining("set SKEIN_CERT_PATH");
       peer.join();
     }
   }
@@ -218,8 +221,35 @@ class EngineClientTest {
       }
       peer.join();
     }
+    aPortWithoutTlsIsAFailedHandshake();
     assertThatThrownBy(() -> TlsFiles.of("ca", null, null, Map.of()))
         .hasMessageContaining("--tlscert");
+  }
+
+  private void aPortWithoutTlsIsAFailedHandshake() throws Exception {
+    TlsFiles files = TlsFiles.of(null, null, null, Map.of("SKEIN_CERT_PATH", directory.toString()));
+    try (ServerSocket server = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
+        EngineClient client =
+            new EngineClient(new Endpoint.Tcp("127.0.0.1", server.getLocalPort()), files)) {
+      var failure =
+          CompletableFuture.supplyAsync(() -> catchThrowable(() -> client.object("/info")));
+      try (var accepted = server.accept()) {
+        accepted
+            .getOutputStream()
+            .write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        assertThat(failure.get())
+            .hasMessageContainingAll("The TLS handshake failed", "--api-listen");
+      }
+    }
+  }
+
+  @Test
+  void aMissingTlsFileIsNamed() throws IOException {
+    TlsFiles files = TlsFiles.of(null, null, null, Map.of("SKEIN_CERT_PATH", directory.toString()));
+    try (EngineClient client = new EngineClient(new Endpoint.Tcp("127.0.0.1", 1), files)) {
+      assertThatThrownBy(() -> client.object("/info"))
+          .hasMessageEndingWith(directory.resolve("key.pem") + " does not exist.");
+    }
   }
 
   private static SSLServerSocket tlsServer(KeyStore store) throws Exception {

@@ -104,6 +104,7 @@ class ValueTest {
         "127.0.0.1:80:80|host IP is not supported",
         "80-90:1-2|the same length",
         "1-65535|at most 1024",
+        "8080-80|it ends before it begins",
         "published=80|missing mandatory field \"target\"",
         "target=80,mode=all|invalid publish mode value 'all'",
         "target=80,to=1|invalid field key to",

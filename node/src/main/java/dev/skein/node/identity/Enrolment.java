@@ -74,7 +74,8 @@ public final class Enrolment {
         told = cause.getMessage();
       }
     }
-    return told;
+    // gRPC appends its channel's pipeline in further lines.
+    return told.lines().findFirst().orElse(told);
   }
 
   private static Identity issue(Channel channel, KeyPair keys, IssueCertificateRequest request) {

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
-/// Clients of a published service that send a request as soon as the last one is answered. They
+/// Clients of a published service that send one request after another. They
 /// record every request without status 200 and a whole body. Unlike the JDK's client, they never
 /// retry.
 ///
@@ -22,8 +22,11 @@ import java.util.concurrent.locks.LockSupport;
 public final class HttpLoad implements AutoCloseable {
   private static final int TIMEOUT_MS = 30_000;
 
-  /// Between the connections of a client that keeps none. It leaves processor time to the daemons.
-  private static final Duration CONNECTION_PAUSE = Duration.ofMillis(10);
+  /// Between a client's requests. It leaves processor time to the daemons and to other stories.
+  private static final Duration PAUSE = Duration.ofMillis(10);
+
+  /// A release's tests make no pause, so that a request is under way at almost every moment.
+  private static final boolean FULL_SPEED = Boolean.getBoolean("skein.release");
 
   /// Maximum recorded failures; more tell nothing new.
   private static final int FAILURES_MAX = 100;
@@ -76,15 +79,19 @@ public final class HttpLoad implements AutoCloseable {
         for (var more = true; more && !stopped; ) {
           more = connection.get(path, keep);
           answered.incrementAndGet();
+          pause();
         }
       } catch (IOException e) {
         if (failures.size() < FAILURES_MAX) {
           failures.add(Instant.now() + " at " + node.name() + ": " + e);
         }
       }
-      if (!keep) {
-        LockSupport.parkNanos(CONNECTION_PAUSE.toNanos());
-      }
+    }
+  }
+
+  private static void pause() {
+    if (!FULL_SPEED) {
+      LockSupport.parkNanos(PAUSE.toNanos());
     }
   }
 

@@ -59,17 +59,20 @@ record Row(
   private static final int CALLS_OF_KEPT_CONNECTIONS = 10;
 
   /// All rows. Faults of managers cost no calls: replicas and the other nodes' meshes keep working.
+  ///
+  /// The short run has one fault of each family, and the faults that no cheaper test covers.
+  /// CONTRIBUTING.md names the tests that cover the others.
   static final List<Row> ALL =
       List.of(
-          row("kill the leader", "kill", Target.LEADER, 800, 1500, PLAIN, 14, 3),
-          row("kill a follower", "kill", Target.FOLLOWER, 500, 1500, PLAIN, 6, 1),
-          row("kill all managers", "kill", Target.MANAGERS, 200, 500, PLAIN, 2, 1),
+          row("kill the leader", "kill", Target.LEADER, 800, 1500, PLAIN, 14, 1),
+          row("kill a follower", "kill", Target.FOLLOWER, 500, 1500, PLAIN, 6, 0),
+          row("kill all managers", "kill", Target.MANAGERS, 200, 500, PLAIN, 2, 0),
           row("crash a worker", "crash", Target.WORKER, 4000, 5000, PLAIN, 2, 1)
               .costing(CALLS_OF_THE_REPLICA),
           row("pause the leader", "pause", Target.LEADER, 300, 5000, PLAIN, 8, 1),
           row("cut off the leader", "partition", Target.LEADER, 1500, 4000, PLAIN, 4, 1),
           row("cut off a follower", "partition", Target.FOLLOWER, 1000, 3000, PLAIN, 2, 0),
-          row("leader hears nobody", "partition.in", Target.LEADER, 1500, 4000, PLAIN, 3, 1),
+          row("leader hears nobody", "partition.in", Target.LEADER, 1500, 4000, PLAIN, 3, 0),
           row("nobody hears the leader", "partition.out", Target.LEADER, 1500, 4000, PLAIN, 3, 0),
           row(
               "leader and one follower cut",
@@ -79,8 +82,8 @@ record Row(
               4000,
               List.of(Map.of("peers", "m1"), Map.of("peers", "m2"), Map.of("peers", "m3")),
               3,
-              1),
-          row("reset the leader's connections", "reset", Target.LEADER, 500, 2000, PLAIN, 2, 1),
+              0),
+          row("reset the leader's connections", "reset", Target.LEADER, 500, 2000, PLAIN, 2, 0),
           row(
               "the leader loses packets",
               "loss",
@@ -110,18 +113,18 @@ record Row(
                   1,
                   0)
               .costing(CALLS_TOO_SLOW),
-          row("a bridge is removed", "overlay.bridge", Target.FOLLOWER, 0, 0, PLAIN, 2, 1),
+          row("a bridge is removed", "overlay.bridge", Target.FOLLOWER, 0, 0, PLAIN, 2, 0),
           row("wrong FDB entries", "overlay.fdb", Target.FOLLOWER, 0, 0, PLAIN, 2, 0),
-          row("kill while connecting a task", "overlay.kill", Target.FOLLOWER, 0, 0, PLAIN, 3, 1),
+          row("kill while connecting a task", "overlay.kill", Target.FOLLOWER, 0, 0, PLAIN, 3, 0),
           row("power cut of the leader", "power.cut", Target.LEADER, 500, 1500, PLAIN, 3, 1),
           row("power cut of all managers", "power.cut", Target.MANAGERS, 200, 500, PLAIN, 2, 0),
-          row("the leader's disk fails", "disk.fail", Target.LEADER, 1500, 3000, PLAIN, 2, 1),
+          row("the leader's disk fails", "disk.fail", Target.LEADER, 1500, 3000, PLAIN, 2, 0),
           row("the leader can't fsync", "disk.sync-fail", Target.LEADER, 1500, 3000, PLAIN, 2, 1),
           row("the leader's disk is full", "disk.full", Target.LEADER, 2000, 4000, PLAIN, 2, 0),
           row("the leader's disk hangs", "disk.freeze", Target.LEADER, 3000, 8000, PLAIN, 3, 1),
           row("the leader's disk stutters", "disk.slow", Target.LEADER, 2000, 4000, PLAIN, 2, 0),
           row("a torn log", "log.torn", Target.FOLLOWER, 500, 1000, PLAIN, 2, 0),
-          row("a flipped bit in a log", "log.flip", Target.FOLLOWER, 500, 1000, PLAIN, 2, 1),
+          row("a flipped bit in a log", "log.flip", Target.FOLLOWER, 500, 1000, PLAIN, 2, 0),
           row(
               "a flipped bit in a snapshot",
               "snapshot.flip",
@@ -155,12 +158,12 @@ record Row(
               List.of(Map.of("port", Integer.toString(Services.CROWDED_PORT))),
               2,
               1),
-          row("the mesh's table is flushed", "mesh.flush", Target.FOLLOWER, 500, 1000, PLAIN, 2, 1),
+          row("the mesh's table is flushed", "mesh.flush", Target.FOLLOWER, 500, 1000, PLAIN, 2, 0),
           row("a worker is hostile", "hostile", Target.WORKER, 6000, 8000, PLAIN, 2, 1)
               .costing(CALLS_OF_THE_REPLICA),
           row("kill containerd", "containerd.kill", Target.WORKER, 500, 1500, PLAIN, 2, 1),
-          row("kill a shim", "shim.kill", Target.WORKER, 500, 1500, PLAIN, 2, 1),
-          row("the registry is gone", "registry.gone", Target.WORKER, 500, 1500, PLAIN, 2, 1),
+          row("kill a shim", "shim.kill", Target.WORKER, 500, 1500, PLAIN, 2, 0),
+          row("the registry is gone", "registry.gone", Target.WORKER, 500, 1500, PLAIN, 2, 0),
           row(
               "the disk fills during a pull",
               "pull.disk-full",
@@ -169,13 +172,13 @@ record Row(
               1500,
               PLAIN,
               2,
-              1),
+              0),
           row("demote and promote", "demote", Target.FOLLOWER, 500, 1500, PLAIN, 4, 1),
-          row("hand over leadership", "lead", Target.FOLLOWER, 500, 500, PLAIN, 12, 2),
-          row("drain a worker", "drain", Target.WORKER, 5000, 7000, PLAIN, 3, 1),
+          row("hand over leadership", "lead", Target.FOLLOWER, 500, 500, PLAIN, 12, 1),
+          row("drain a worker", "drain", Target.WORKER, 5000, 7000, PLAIN, 3, 0),
           row("cut off a worker", "partition", Target.WORKER, 4000, 6000, PLAIN, 3, 1)
               .costing(CALLS_OF_THE_REPLICA),
-          row("kill a task", "task.kill", Target.WORKER, 0, 0, PLAIN, 2, 1)
+          row("kill a task", "task.kill", Target.WORKER, 0, 0, PLAIN, 2, 0)
               .costing(CALLS_OF_THE_REPLICA),
           row("a worker's tasks hang", "task.hang", Target.WORKER, 5000, 7000, PLAIN, 2, 1)
               .costing(CALLS_UNTIL_UNHEALTHY));

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class SimulatedClusterTest {
   /// `./chaos-tests/simulate` runs more.
-  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 500);
+  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 300);
 
   /// Every known bug must show in one of the seeds up to this one.
   private static final int SEEDS_PER_MUTATION_MAX = 60;

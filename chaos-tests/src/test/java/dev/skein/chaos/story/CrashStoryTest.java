@@ -128,6 +128,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(3)
+  @ReleaseOnly(cheaper = "the short gate crashes a worker")
   void aDeadWorkersReplicasRunElsewhereAndNothingRunsTwiceWhenItReturns() throws Exception {
     var w1 = CLUSTER.node("w1");
     var id = w1.id();
@@ -147,6 +148,7 @@ final class CrashStoryTest {
 
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "the short gate cuts off a worker")
   void aFrozenWorkersReplicasRunElsewhereAndItStopsItsOwnWhenItThaws() throws Exception {
     var w2 = CLUSTER.node("w2");
     var id = w2.id();

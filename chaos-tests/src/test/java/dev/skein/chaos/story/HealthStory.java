@@ -98,6 +98,7 @@ abstract class HealthStory {
 
   @Test
   @Order(3)
+  @ReleaseOnly(cheaper = "VolumeStoryTest.theImagesHealthCheckCountsAlsoAfterTheDaemonWasKilled")
   void probesGoOnAfterTheDaemonsRestarted() throws Exception {
     var before = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     for (var node : CLUSTER.nodes()) {

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Experiments on a cluster known only by its API, like a real one. Its daemons run on this
 /// machine, but the experiments don't use that.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@ReleaseOnly(cheaper = "HostPartitionStoryTest, and the tests of TLS in docker-api")
 class HostChaosStoryTest {
 
   private static final String EXPERIMENT =
@@ -121,7 +122,6 @@ class HostChaosStoryTest {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = "HostPartitionStoryTest, whose faults end by themselves")
   void whatARunThatWasKilledLeftEndsByItselfOrByStop() throws Exception {
     var longer =
         experiment(
@@ -167,7 +167,6 @@ class HostChaosStoryTest {
   /// Needs openssl.
   @Test
   @Order(4)
-  @ReleaseOnly(cheaper = "the second step, and the tests of TLS in docker-api")
   void aClusterIsNamedByTcpWithACertificateOfTheClients() throws Exception {
     var m1 = CLUSTER.node("m1");
     var keys = Files.createDirectory(top.resolve("keys"));

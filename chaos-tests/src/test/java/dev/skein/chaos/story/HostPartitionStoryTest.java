@@ -63,6 +63,8 @@ class HostPartitionStoryTest {
     try (var lab = Lab.create(Launcher.script(), Lab.Plan.of(1, 1))) {
       var manager = lab.node("m1");
       var worker = lab.node("w1");
+      assertThat(skein(manager, "chaos", "run", file).failed().err())
+          .contains("chaos.allowed=true");
       skein(manager, "node", "update", "--label-add", "chaos.allowed=true", "w1").ok();
       var run = new Outcome[1];
       var failed = new Exception[1];

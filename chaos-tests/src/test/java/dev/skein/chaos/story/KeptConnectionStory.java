@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
-/// Clients that keep their connections and send requests at full speed lose none when replicas are
+/// Clients that keep their connections lose none when replicas are
 /// taken away on purpose (docs/draining.md). The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class KeptConnectionStory {

@@ -233,6 +233,7 @@ final class MembershipStoryTest {
 
   @Test
   @Order(12)
+  @ReleaseOnly(cheaper = "RaftNodeTest.removingWhatWouldLoseTheQuorumIsRefused")
   void whatWouldLoseTheQuorumIsRefused() throws Exception {
     var follower = CLUSTER.follower();
     follower.kill();

@@ -114,6 +114,7 @@ final class StateAtRestStoryTest {
 
   @Test
   @Order(4)
+  @ReleaseOnly(cheaper = "DamagedNodeTest and StorageTest")
   void damagedOrForeignStateIsNeverServed() throws Exception {
     var services = services();
     var foreign = CLUSTER.addStranger("foreign");

@@ -359,7 +359,8 @@ public final class EngineClient implements Closeable {
 
   private String plainTcpAdvice() {
     return endpoint instanceof Endpoint.Tcp && tls == null
-        ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert and --tlskey."
+        ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert"
+            + " and --tlskey."
         : "";
   }
 

@@ -334,6 +334,38 @@
 
   <profiles>
     <profile>
+      <!-- On JDK 25 Maven compiles within its own JVM, which is much faster. On others it forks a JDK 25.
+           This profile comes first, because the formatter needs the toolchain. -->
+      <id>other-jdk</id>
+      <activation>
+        <jdk>!25</jdk>
+      </activation>
+      <properties>
+        <!-- exec looks for it in the toolchain. -->
+        <format.java>java</format.java>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-toolchains-plugin</artifactId>
+            <version>${maven-toolchains-plugin.version}</version>
+            <executions>
+              <execution>
+                <id>select-jdk-25</id>
+                <goals>
+                  <goal>select-jdk-toolchain</goal>
+                </goals>
+                <configuration>
+                  <version>[25,26)</version>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- Linters and format. The launcher's build leaves them out, and so does not download them. -->
       <id>checks</id>
       <activation>
@@ -522,37 +554,6 @@
                     <argument>${format.goal}</argument>
                     <argument>${project.basedir}</argument>
                   </arguments>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
-      <!-- On JDK 25 Maven compiles within its own JVM, which is much faster. On others it forks a JDK 25. -->
-      <id>other-jdk</id>
-      <activation>
-        <jdk>!25</jdk>
-      </activation>
-      <properties>
-        <!-- exec looks for it in the toolchain. -->
-        <format.java>java</format.java>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-toolchains-plugin</artifactId>
-            <version>${maven-toolchains-plugin.version}</version>
-            <executions>
-              <execution>
-                <id>select-jdk-25</id>
-                <goals>
-                  <goal>select-jdk-toolchain</goal>
-                </goals>
-                <configuration>
-                  <version>[25,26)</version>
                 </configuration>
               </execution>
             </executions>

@@ -12,9 +12,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /// The version 2 hierarchy of this machine, pure or beside version 1. Run as root.
+@Tag("root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class CgroupV2Test {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);

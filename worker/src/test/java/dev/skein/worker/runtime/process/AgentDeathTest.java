@@ -18,12 +18,16 @@ import java.time.InstantSource;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// The agent is a process that is killed with SIGKILL.
+@Tag("root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class AgentDeathTest {
 
   @ParameterizedTest

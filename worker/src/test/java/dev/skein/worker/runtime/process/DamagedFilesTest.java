@@ -19,11 +19,14 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A damaged file costs its task at most, and never the daemon or another task.
+@Tag("root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class DamagedFilesTest {
 
   /// What a task can't go on without.
@@ -191,7 +194,6 @@ class DamagedFilesTest {
   }
 
   @Test
-  @Tag("slow")
   void thousandsOfTasksThatNeverStartedCostOneLook() throws Exception {
     try (var lab = new RuntimeLab(false)) {
       for (var i = 0; i < 2_000; i++) {

@@ -26,11 +26,15 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Real processes, once in cgroups and once without them. Run as root, so that there are cgroups.
+@Tag("root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class ProcessRuntimeTest {
 
   @ParameterizedTest

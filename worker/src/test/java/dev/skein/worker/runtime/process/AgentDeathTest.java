@@ -26,8 +26,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// The agent is a process that is killed with SIGKILL.
-@Tag("root")
-@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class AgentDeathTest {
 
   @ParameterizedTest
@@ -63,6 +61,8 @@ class AgentDeathTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void anAgentHoldsItsCgroupsUntilItsProcessIsGone(@TempDir Path temporary) throws Exception {
     var directory = temporary.resolve("other");
     Files.createDirectory(directory);
@@ -124,6 +124,8 @@ class AgentDeathTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void anAgentWithoutRootRunsTasksAndSaysWhatItCannotEnforce(@TempDir Path temporary)
       throws Exception {
     Files.setPosixFilePermissions(temporary, PosixFilePermissions.fromString("rwxr-xr-x"));

@@ -25,8 +25,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A damaged file costs its task at most, and never the daemon or another task.
-@Tag("root")
-@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 class DamagedFilesTest {
 
   /// What a task can't go on without.
@@ -76,6 +74,8 @@ class DamagedFilesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void everyDamageOfEveryFileCostsItsTaskAtMost(boolean cgroups) throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {
       var damaged = new LinkedHashMap<String, String>();
@@ -174,6 +174,8 @@ class DamagedFilesTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void aDaemonThatMayNotUseWhatAnotherUserLeftStartsAllTheSame(@TempDir Path temporary)
       throws Exception {
     Files.setPosixFilePermissions(temporary, PosixFilePermissions.fromString("rwxr-xr-x"));
@@ -194,6 +196,7 @@ class DamagedFilesTest {
   }
 
   @Test
+  @Tag("slow")
   void thousandsOfTasksThatNeverStartedCostOneLook() throws Exception {
     try (var lab = new RuntimeLab(false)) {
       for (var i = 0; i < 2_000; i++) {

@@ -32,9 +32,7 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Real processes, once in cgroups and once without them. Run as root, so that there are cgroups.
-@Tag("root")
-@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
+/// Real processes, once in cgroups and once without them. Only root gets cgroups.
 class ProcessRuntimeTest {
 
   @ParameterizedTest
@@ -55,6 +53,8 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void aTaskGetsExactlyItsEnvironment() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var env = new LinkedHashMap<String, String>();
@@ -112,6 +112,8 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void aTaskRunsAsAnotherUserInItsOwnDirectory() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var task =
@@ -136,6 +138,8 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void aTaskRunsAsANumberThatTheSystemDoesNotKnow() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var task = lab.run(TaskSpec.of("uid", List.of("id")).withUser("12345:54321"));
@@ -216,6 +220,8 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void inACgroupNotEvenAClearedEnvironmentEscapes() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var task =
@@ -287,6 +293,8 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void limitsAreEnforcedInCgroups() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       var description = lab.runtime().describe();

@@ -8,10 +8,12 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
 import dev.skein.manager.ca.JoinToken;
+import dev.skein.state.ratis.ConnectionLimiter;
 import dev.skein.worker.agent.Agent;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
@@ -24,7 +26,8 @@ import java.util.logging.Logger;
 @RealTime
 final class SimulatedFleet implements AutoCloseable {
   private static final int JOINS_AT_ONCE = 8;
-  private static final int JOIN_ATTEMPTS_MAX = 5;
+  private static final int JOIN_ATTEMPTS_MAX = 30;
+  private static final Duration JOIN_PAUSE = ConnectionLimiter.HANDSHAKE.dividedBy(5);
 
   // Referenced here, because a garbage-collected logger loses its level.
   private static final Logger AGENT_LOG = Logger.getLogger(Agent.class.getName());
@@ -69,7 +72,9 @@ final class SimulatedFleet implements AutoCloseable {
         "%d in %.1f s".formatted(count, (System.nanoTime() - start) / 1e9));
   }
 
-  /// Retries with the new leader, because the leader may change on a busy machine.
+  /// Retries, because the leader may change on a busy machine, and because all workers come from
+  // one
+  /// address, whose handshakes the [ConnectionLimiter] limits.
   private static SimulatedWorker join(
       int number, LocalCluster cluster, DevNode leader, JoinToken token)
       throws IOException, InterruptedException {
@@ -82,6 +87,7 @@ final class SimulatedFleet implements AutoCloseable {
             || refused.getStatus().getCode() != Status.Code.UNAVAILABLE) {
           throw refused;
         }
+        Thread.sleep(JOIN_PAUSE);
         asked = cluster.leader();
       }
     }

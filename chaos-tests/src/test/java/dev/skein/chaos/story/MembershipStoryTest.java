@@ -92,8 +92,11 @@ final class MembershipStoryTest {
   void anUnreachableManagerIsReportedInTime() {
     var token = n1.cli().ok("swarm", "join-token", "-q", "worker");
     // The daemon n2 is in no swarm, so nothing listens at its address.
-    var refused = CLUSTER.joinWith(n2, n2, token).failed();
-    assertThat(refused.err()).contains("could not reach the manager at " + n2.rpc());
+    var wrong = n2.address() + ":2375";
+    var refused =
+        n2.cli().run("swarm", "join", "--token", token, "--listen-addr", n2.rpc(), wrong).failed();
+    assertThat(refused.err())
+        .contains("could not reach the manager at " + wrong, "Managers listen on port 2377");
     assertThat(refused.millis()).isLessThan(60_000);
   }
 

@@ -10,7 +10,6 @@ import dev.skein.proto.v1.Ulimit;
 import java.net.InetAddress;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
@@ -64,7 +63,7 @@ public final class ContainerSettings {
 
   /// A capability's full name: `net_admin` is `CAP_NET_ADMIN`.
   public static String capability(String written) {
-    var name = written.toUpperCase(Locale.ROOT);
+    var name = LetterCase.upper(written);
     return name.equals(ALL) || name.startsWith("CAP_") ? name : "CAP_" + name;
   }
 
@@ -74,7 +73,7 @@ public final class ContainerSettings {
     if (text.equals("-1")) {
       return OptionalLong.empty();
     }
-    var size = SIZE.matcher(text.toLowerCase(Locale.ROOT));
+    var size = SIZE.matcher(LetterCase.lower(text));
     require(size.matches(), "invalid log option max-size '" + text + "': use a size such as 10m");
     var unit = Math.pow(1_000, List.of("", "k", "m", "g").indexOf(size.group(2)));
     return OptionalLong.of((long) (Double.parseDouble(size.group(1)) * unit));

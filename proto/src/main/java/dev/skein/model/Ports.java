@@ -2,7 +2,6 @@ package dev.skein.model;
 
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
-import java.util.Locale;
 
 /// The protocols of ports, and their names.
 public final class Ports {
@@ -23,7 +22,7 @@ public final class Ports {
   ///
   /// @throws IllegalArgumentException if there is none
   public static Protocol protocol(String name) {
-    return Protocol.valueOf("PROTOCOL_" + name.toUpperCase(Locale.ROOT));
+    return Protocol.valueOf("PROTOCOL_" + LetterCase.upper(name));
   }
 
   /// `tcp`, `udp` or `sctp`.

@@ -1,8 +1,8 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Object;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// All objects of one kind, by id and by name. Immutable.
@@ -27,7 +27,7 @@ record ObjectTable<M extends Message>(
 
   /// Makes names comparable regardless of case.
   private static String key(String name) {
-    return name.toLowerCase(Locale.ROOT);
+    return LetterCase.lower(name);
   }
 
   /// A batch of changes. Owned by one thread.

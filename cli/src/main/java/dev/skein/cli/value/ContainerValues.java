@@ -2,7 +2,7 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import java.util.Locale;
+import dev.skein.model.LetterCase;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -40,7 +40,7 @@ public final class ContainerValues {
 
   /// A capability's full name, or `ALL` or `RESET`.
   public static String capability(String text) {
-    String name = text.toUpperCase(Locale.ROOT);
+    String name = LetterCase.upper(text);
     return name.matches("ALL|RESET|CAP_.*") ? name : "CAP_" + name;
   }
 

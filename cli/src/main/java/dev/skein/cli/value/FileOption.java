@@ -1,9 +1,9 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
+import dev.skein.model.LetterCase;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 
 /// The value of `--secret` or `--config`.
@@ -20,7 +20,7 @@ public record FileOption(String source, String target, String uid, String gid, i
     Map<String, String> fields = new HashMap<>();
     for (String field : (text.contains("=") ? text : "source=" + text).split(",", -1)) {
       KeyValue pair = KeyValue.parse(field);
-      String key = pair.key().toLowerCase(Locale.ROOT);
+      String key = LetterCase.lower(pair.key());
       if (!KEYS.contains(key) || pair.value().isEmpty()) {
         throw new IllegalArgumentException(
             "invalid field '"

@@ -1,5 +1,6 @@
 package dev.skein.cli.value;
 
+import dev.skein.model.LetterCase;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -39,7 +40,7 @@ public record KeyValue(String key, String value) {
       throw new IllegalArgumentException("invalid filter '" + text + "': want KEY=VALUE");
     }
     KeyValue pair = parse(text);
-    return new KeyValue(pair.key.strip().toLowerCase(java.util.Locale.ROOT), pair.value.strip());
+    return new KeyValue(LetterCase.lower(pair.key.strip()), pair.value.strip());
   }
 
   /// An environment variable for a service: `KEY=VALUE` stays as it is, and a bare `KEY` takes its

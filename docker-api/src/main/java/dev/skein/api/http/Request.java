@@ -10,10 +10,10 @@ import com.google.gson.Strictness;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.protobuf.ByteString;
+import dev.skein.model.LetterCase;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -62,7 +62,7 @@ public record Request(
   /// `false` or `none`.
   public boolean flag(String name) {
     var value = query(name);
-    return value != null && !FALSE_WORDS.contains(value.strip().toLowerCase(Locale.ROOT));
+    return value != null && !FALSE_WORDS.contains(LetterCase.lower(value.strip()));
   }
 
   /// The body as a JSON object; an empty body is an empty object.

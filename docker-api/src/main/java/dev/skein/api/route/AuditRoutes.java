@@ -7,6 +7,7 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.model.LetterCase;
 import dev.skein.model.monitor.AuditLog;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditQuery;
@@ -15,7 +16,6 @@ import dev.skein.state.Kinds;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -132,8 +132,7 @@ final class AuditRoutes {
 
   private static AuditOutcome outcome(String word) {
     var known =
-        AuditOutcome.getDescriptor()
-            .findValueByName("AUDIT_OUTCOME_" + word.toUpperCase(Locale.ROOT));
+        AuditOutcome.getDescriptor().findValueByName("AUDIT_OUTCOME_" + LetterCase.upper(word));
     if (known == null) {
       throw ApiException.badRequest(
           "invalid filter 'outcome=%s': use one of done, begun, refused, failed, unknown"

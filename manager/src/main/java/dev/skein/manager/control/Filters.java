@@ -2,11 +2,11 @@ package dev.skein.manager.control;
 
 import static dev.skein.manager.control.Rejection.invalid;
 
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Filter;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -48,7 +48,7 @@ final class Filters {
     var result = otherwise;
     for (var value : of(name)) {
       result =
-          switch (value.toLowerCase(Locale.ROOT)) {
+          switch (LetterCase.lower(value)) {
             case "1", "true" -> true;
             case "0", "false" -> false;
             default -> throw invalid("invalid filter '%s=%s': use true or false", name, value);
@@ -63,7 +63,7 @@ final class Filters {
   <T> List<T> choices(String name, Map<String, T> words) throws Rejection {
     var chosen = new ArrayList<T>();
     for (var value : of(name)) {
-      var choice = words.get(value.toLowerCase(Locale.ROOT));
+      var choice = words.get(LetterCase.lower(value));
       if (choice == null) {
         throw invalid(
             "invalid filter '%s=%s': use one of %s",

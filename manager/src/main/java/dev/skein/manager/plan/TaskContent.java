@@ -1,6 +1,7 @@
 package dev.skein.manager.plan;
 
 import dev.skein.model.Defaults;
+import dev.skein.model.LetterCase;
 import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
@@ -21,7 +22,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Function;
 
 /// Decides which changes of a service's spec need new tasks: changes that a task can notice,
@@ -130,7 +130,7 @@ public final class TaskContent {
 
   /// Normalizes the name of a signal, for example to `SIGTERM`.
   private static String signal(String written) {
-    var name = written.toUpperCase(Locale.ROOT);
+    var name = LetterCase.upper(written);
     return name.startsWith("SIG") || Character.isDigit(name.charAt(0)) ? name : "SIG" + name;
   }
 

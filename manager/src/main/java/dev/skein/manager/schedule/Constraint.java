@@ -1,11 +1,11 @@
 package dev.skein.manager.schedule;
 
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /// A placement constraint, for example `node.labels.zone==east`, `node.ip!=10.1.0.0/16` or
 /// `node.labels.zone in (east, west)`.
@@ -81,7 +81,7 @@ public sealed interface Constraint {
 
   /// Normalizes a value for comparisons.
   static String folded(String value) {
-    return value.toLowerCase(Locale.ROOT);
+    return LetterCase.lower(value);
   }
 
   /// A constraint on a property that every node has.

@@ -5,10 +5,10 @@ import dev.skein.manager.schedule.Constraint.OnAddress;
 import dev.skein.manager.schedule.Constraint.OnLabel;
 import dev.skein.manager.schedule.Constraint.OnProperty;
 import dev.skein.manager.schedule.Constraint.Property;
+import dev.skein.model.LetterCase;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -131,7 +131,7 @@ final class ConstraintParser {
   }
 
   private Constraint ofKey(Part key, boolean in, List<Part> values) throws ConstraintException {
-    var lowered = key.text.toLowerCase(Locale.ROOT);
+    var lowered = LetterCase.lower(key.text);
     if (lowered.startsWith(NODE_LABELS)) {
       return new OnLabel(false, label(key, NODE_LABELS.length()), in, folded(values));
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.schedule;
 import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
+import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.DiscreteGenericResource;
@@ -18,7 +19,6 @@ import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.state.ClusterState;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -202,7 +202,7 @@ public record Requirements(
   }
 
   private static String architecture(Platform platform) {
-    var name = platform.getArchitecture().toLowerCase(Locale.ROOT);
+    var name = LetterCase.lower(platform.getArchitecture());
     return ARCHITECTURES.getOrDefault(name, name);
   }
 }

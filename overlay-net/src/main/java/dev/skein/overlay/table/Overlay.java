@@ -1,5 +1,6 @@
 package dev.skein.overlay.table;
 
+import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
@@ -11,7 +12,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -54,7 +54,7 @@ public final class Overlay {
   }
 
   private static String lower(String name) {
-    return name.toLowerCase(Locale.ROOT);
+    return LetterCase.lower(name);
   }
 
   Overlay with(NetworkDelta delta) {

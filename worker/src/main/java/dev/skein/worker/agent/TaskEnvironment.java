@@ -1,8 +1,8 @@
 package dev.skein.worker.agent;
 
+import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Task;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 
 /// Builds a task's environment: the cluster's variables, its ports, then the user's own variables,
@@ -52,7 +52,7 @@ final class TaskEnvironment {
               ? resource.getNamedResourceSpec().getValue()
               : Long.toString(resource.getDiscreteResourceSpec().getValue());
       env.merge(
-          "DOCKER_RESOURCE_" + kind.toUpperCase(Locale.ROOT).replace('-', '_'),
+          "DOCKER_RESOURCE_" + LetterCase.upper(kind).replace('-', '_'),
           value,
           (first, next) -> first + "," + next);
     }

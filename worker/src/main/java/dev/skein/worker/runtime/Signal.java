@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime;
 
-import java.util.Locale;
+import dev.skein.model.LetterCase;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -77,7 +77,7 @@ public record Signal(int number) {
   /// Parses `SIGTERM`, `term`, `SIGRTMIN+3` or `15`. Throws [IllegalArgumentException] for other
   /// text.
   public static Signal parse(String text) {
-    var name = text.strip().toUpperCase(Locale.ROOT);
+    var name = LetterCase.upper(text.strip());
     var bare = name.startsWith("SIG") ? name.substring(3) : name;
     var known = NUMBERS.get(bare);
     if (known != null) {

@@ -1,5 +1,6 @@
 package dev.skein.manager;
 
+import com.google.protobuf.Message;
 import dev.skein.manager.auth.CallAudit;
 import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.autoscale.Autoscaler;
@@ -10,6 +11,7 @@ import dev.skein.manager.control.ClusterMetrics;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.EventLog;
 import dev.skein.manager.control.Mutations;
+import dev.skein.manager.control.OldLeader;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.dispatch.DispatcherService;
 import dev.skein.manager.dispatch.exec.ExecBroker;
@@ -48,6 +50,7 @@ import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
+import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.netty.NettyServerBuilder;
@@ -125,7 +128,9 @@ public final class ManagerNode implements AutoCloseable {
     this.acceptor =
         new RpcAcceptor(new ConnectionLimiter(config.connectionsMax(), config.nanoTime()));
     this.channels = new ManagerChannels(config.client());
-    this.leader = new LeaderChannel(new LeaderRoute(this::leaderNow), calls, config.nanoTime());
+    this.leader =
+        new LeaderChannel(
+            new LeaderRoute(this::leaderNow), this::refusal, calls, config.nanoTime());
     var ids = new IdSource(config.random());
     var roster = new ManagerRoster(store, raft, config.clock(), calls);
     var logs = new LogBroker(ids, config.clock());
@@ -305,6 +310,11 @@ public final class ManagerNode implements AutoCloseable {
     }
     var address = leaderAddress();
     return address == null ? null : channels.to(address);
+  }
+
+  private @Nullable Status refusal(Message change) {
+    var leading = raft.isLeader() ? null : raft.leader().orElse(null);
+    return leading == null ? null : OldLeader.refusal(store.state(), leading, change);
   }
 
   /// `host:port` of the leader's RPC server; null if unknown or if this manager leads.

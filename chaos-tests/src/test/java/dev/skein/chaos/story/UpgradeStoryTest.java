@@ -10,6 +10,7 @@ import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.chaos.cluster.Writers;
 import dev.skein.model.Features;
+import dev.skein.proto.v1.Feature;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,6 +40,10 @@ final class UpgradeStoryTest {
   private static final String[] NEWEST =
       "swarm update --backup-schedule @yearly --backup-dir /nonexistent --backup-secret newest"
           .split(" ");
+
+  /// A command that level 1 has, with a setting that level 1 lacks.
+  private static final String[] PORT_OPTION =
+      ("service update -d --publish-add target=80,app=http " + SERVICE).split(" ");
 
   private static int foundedAt;
 
@@ -83,15 +88,24 @@ final class UpgradeStoryTest {
     roll(current, first);
     var passphrase =
         Files.writeString(first.directory().resolve("passphrase"), "correct horse battery");
-    first.cli().ok("secret", "create", "newest", passphrase.toString());
+    String[] secret = {"secret", "create", "newest", passphrase.toString()};
+    var hasSecrets = foundedAt >= Feature.FEATURE_CONTAINERS_VALUE;
+    if (hasSecrets) {
+      first.cli().ok(secret);
+    }
     if (foundedAt < Features.PROGRAM) {
       for (var leader : List.of(last, first)) {
         first.cli().ok("node", "lead", leader.name());
-        assertThat(first.cli().run(NEWEST).toString()).contains("update skein on n2, n3");
+        for (var newer : hasSecrets ? List.<String[]>of(NEWEST) : List.of(secret, PORT_OPTION)) {
+          assertThat(first.cli().run(newer).toString()).contains("update skein on n2, n3");
+        }
       }
     }
     roll(current, second, last, worker);
     Await.soon("this build's level", () -> assertThat(level()).isEqualTo(Features.PROGRAM));
+    if (!hasSecrets) {
+      first.cli().ok(secret);
+    }
     first.cli().ok(NEWEST);
   }
 
@@ -99,6 +113,7 @@ final class UpgradeStoryTest {
   @Order(4)
   void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
     assumeTrue(foundedAt < Features.PROGRAM, "both builds have the same feature level");
+    assumeTrue(foundedAt > Feature.FEATURE_BASE_VALUE, "the earlier build predates feature levels");
     last.kill();
     last.useProgram(earlier);
     last.launch();

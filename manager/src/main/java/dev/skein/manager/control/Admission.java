@@ -2,6 +2,7 @@ package dev.skein.manager.control;
 
 import static dev.skein.manager.control.Rejection.precondition;
 
+import com.google.protobuf.Message;
 import dev.skein.manager.member.FeaturePlanner;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Change;
@@ -75,7 +76,7 @@ public final class Admission {
   }
 
   /// Refuses fields that some managers don't know yet: those managers would stop.
-  private static void requireKnown(ClusterState state, Object object) throws Rejection {
+  static void requireKnown(ClusterState state, Message object) throws Rejection {
     var newer = Features.beyond(Features.level(state.cluster()), object);
     if (newer != null) {
       var leaderKnows = Features.beyond(Features.PROGRAM, object) == null;

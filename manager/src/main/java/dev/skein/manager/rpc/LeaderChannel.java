@@ -2,6 +2,7 @@ package dev.skein.manager.rpc;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.Message;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -16,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,13 +42,20 @@ public final class LeaderChannel extends Channel {
   static final long PATIENCE_MS = 5_000;
 
   private final LeaderRoute route;
+  private final Function<Message, @Nullable Status> refusal;
   private final Executor executor;
   private final LongSupplier nanoTime;
   private final Set<Call<?, ?>> movable = ConcurrentHashMap.newKeySet();
 
+  /// @param refusal why a change must not be sent to the present leader; null if it may be sent
   /// @param executor runs blocking work; each waiting call occupies a thread
-  public LeaderChannel(LeaderRoute route, Executor executor, LongSupplier nanoTime) {
+  public LeaderChannel(
+      LeaderRoute route,
+      Function<Message, @Nullable Status> refusal,
+      Executor executor,
+      LongSupplier nanoTime) {
     this.route = route;
+    this.refusal = refusal;
     this.executor = executor;
     this.nanoTime = nanoTime;
   }
@@ -215,6 +224,12 @@ public final class LeaderChannel extends Channel {
     }
 
     private void send(Channel leader) {
+      var refused =
+          !method.isSafe() && request instanceof Message change ? refusal.apply(change) : null;
+      if (refused != null) {
+        close(refused, new Metadata());
+        return;
+      }
       var sent = new Metadata();
       sent.merge(requireNonNull(headers));
       var call = leader.newCall(method, options);

@@ -72,8 +72,7 @@ final class SimulatedFleet implements AutoCloseable {
         "%d in %.1f s".formatted(count, (System.nanoTime() - start) / 1e9));
   }
 
-  /// Retries, because the leader may change on a busy machine, and because all workers come from
-  // one
+  /// Retries, because the leader may change on a busy machine. All workers also come from one
   /// address, whose handshakes the [ConnectionLimiter] limits.
   private static SimulatedWorker join(
       int number, LocalCluster cluster, DevNode leader, JoinToken token)

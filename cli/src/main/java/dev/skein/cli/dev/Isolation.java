@@ -112,12 +112,21 @@ public final class Isolation {
   }
 
   /// Mounts a node's disk unless it is mounted.
-  static void mount(DevNode node) throws IOException {
+  ///
+  /// Each mount gets a new loop device. Another mount namespace may still hold the previous file
+  /// system, which fails every access after a simulated power cut.
+  public static void mount(DevNode node) throws IOException {
     if (isMounted(node)) {
       return;
     }
     Files.createDirectories(node.data());
-    SystemCommand.run("mount", "-o", "loop", node.image().toString(), node.data().toString());
+    var device = SystemCommand.run("losetup", "--find", "--show", node.image().toString());
+    try {
+      SystemCommand.run("mount", device, node.data().toString());
+    } finally {
+      // The kernel detaches the device when its last mount is gone.
+      SystemCommand.run("losetup", "--detach", device);
+    }
   }
 
   /// Unfreezes a node's disk if it is frozen.

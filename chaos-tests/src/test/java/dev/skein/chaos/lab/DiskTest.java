@@ -1,0 +1,37 @@
+package dev.skein.chaos.lab;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.chaos.cluster.NeedsRoot;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.SystemCommand;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@NeedsRoot
+final class DiskTest {
+
+  @Test
+  void aDiskWorksAfterAPowerCutAlthoughAnotherNamespaceHoldsItsOldMount(@TempDir Path directory)
+      throws Exception {
+    var node = new DevNode("n1", "127.0.0.1", directory);
+    SystemCommand.run("mkfs.ext4", "-q", directory.resolve("disk.img").toString(), "16M");
+    Isolation.mount(node);
+    var holder = new ProcessBuilder("unshare", "--mount", "sh", "-c", "echo; exec cat").start();
+    try {
+      assertThat(holder.getInputStream().read()).isEqualTo('\n');
+      Disk.fail(node.data());
+      Isolation.unmount(node);
+
+      Isolation.mount(node);
+
+      assertThat(Files.writeString(node.data().resolve("file"), "written")).hasContent("written");
+    } finally {
+      holder.destroyForcibly().waitFor();
+      Isolation.unmount(node);
+    }
+  }
+}

@@ -345,6 +345,7 @@ public final class RaftNode implements AutoCloseable {
       looking.close();
     }
     commit.close("the manager is stopping");
+    machine.awaitEndAfterFailure();
     RaftServer running = server;
     try {
       if (running != null) {

@@ -9,9 +9,11 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -71,6 +73,7 @@ final class SealedStateMachine extends BaseStateMachine {
   }
 
   private static final Logger LOG = LoggerFactory.getLogger(SealedStateMachine.class);
+  private static final int FAILURE_END_SECONDS = 10;
 
   private final ReplicatedMachine machine;
   private final Sealer sealer;
@@ -82,7 +85,9 @@ final class SealedStateMachine extends BaseStateMachine {
   private final AtomicLong snapshotCalls = new AtomicLong();
   private final List<CompletableFuture<Long>> awaiting = new ArrayList<>();
 
+  private final CountDownLatch closed = new CountDownLatch(1);
   private volatile @Nullable SnapshotTakeover takeover;
+  private volatile boolean applyFailed;
 
   // Owned by Ratis' updater thread.
   private long entriesSinceSnapshot;
@@ -248,8 +253,23 @@ final class SealedStateMachine extends BaseStateMachine {
       // A replica that skipped an entry would differ from the others for ever.
       IllegalStateException failure =
           new IllegalStateException("cannot apply entry " + index + ": " + e.getMessage(), e);
+      applyFailed = true;
       events.failed(failure);
       throw failure;
+    }
+  }
+
+  /// After an entry has failed, waits until Ratis has closed the group because of that failure.
+  ///
+  /// If the server is closed before Ratis has seen the failure, its updater thread spins for ever,
+  /// waiting for the failed entry to be applied, and the closing never ends.
+  void awaitEndAfterFailure() {
+    try {
+      if (applyFailed && !closed.await(FAILURE_END_SECONDS, TimeUnit.SECONDS)) {
+        LOG.warn("Raft has not stopped after an entry could not be applied");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 
@@ -393,6 +413,7 @@ final class SealedStateMachine extends BaseStateMachine {
 
   @Override
   public void close() throws IOException {
+    closed.countDown();
     snapshotWriter.shutdown();
     releaseAwaiting(new RaftException.Unavailable("the manager is stopping", false, null));
     super.close();

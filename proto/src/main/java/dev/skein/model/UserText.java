@@ -1,0 +1,65 @@
+package dev.skein.model;
+
+import java.util.HexFormat;
+
+/// Text that comes from users: labels, commands, tokens, and the messages that quote them.
+public final class UserText {
+  private UserText() {}
+
+  /// The text for one line of a terminal or a log. Characters that begin a line, command a terminal
+  /// or reverse the text become escapes as in JSON, such as `\n`.
+  public static String oneLine(String text) {
+    return escaped(text, false);
+  }
+
+  /// As [#oneLine], but newlines and tabs stay.
+  public static String lines(String text) {
+    return escaped(text, true);
+  }
+
+  private static String escaped(String text, boolean lines) {
+    var shown = new StringBuilder(text.length());
+    for (var i = 0; i < text.length(); i++) {
+      var c = text.charAt(i);
+      if (!isControl(c) || (lines && (c == '\n' || c == '\t'))) {
+        shown.append(c);
+      } else {
+        shown.append('\\');
+        switch (c) {
+          case '\n' -> shown.append('n');
+          case '\r' -> shown.append('r');
+          case '\t' -> shown.append('t');
+          default -> shown.append('u').append(HexFormat.of().toHexDigits(c));
+        }
+      }
+    }
+    return shown.toString();
+  }
+
+  /// Unicode's line and paragraph separators and its overrides of direction count too.
+  private static boolean isControl(char c) {
+    return Character.isISOControl(c)
+        || (c >= 0x2028 && c <= 0x202e)
+        || (c >= 0x2066 && c <= 0x2069);
+  }
+
+  /// A token, a key or an address without what copying adds around it: spaces of any kind, line
+  /// ends, and invisible characters such as a byte order mark.
+  public static String pasted(String text) {
+    var from = 0;
+    var to = text.length();
+    while (from < to && isInvisible(text.charAt(from))) {
+      from++;
+    }
+    while (from < to && isInvisible(text.charAt(to - 1))) {
+      to--;
+    }
+    return text.substring(from, to);
+  }
+
+  private static boolean isInvisible(char c) {
+    return Character.isWhitespace(c)
+        || Character.isSpaceChar(c)
+        || Character.getType(c) == Character.FORMAT;
+  }
+}

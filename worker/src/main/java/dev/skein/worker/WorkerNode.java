@@ -26,6 +26,7 @@ import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
+import dev.skein.worker.volume.VolumeOwners;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.BindableService;
 import io.grpc.Channel;
@@ -68,6 +69,7 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeNetworks networks;
   private final LocalServer local;
   private final NodeDescriber describer;
+  private final List<String> formerNodeIds;
   private final ImageService images;
   private final NodeEngine engine;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
@@ -87,6 +89,7 @@ public final class WorkerNode implements AutoCloseable {
       throws IOException {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
+    formerNodeIds = VolumeOwners.succeed(runtimes.volumes(), config.nodeId());
     driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
     networks =
         new NodeNetworks(
@@ -273,7 +276,7 @@ public final class WorkerNode implements AutoCloseable {
 
   /// This node's description for the managers.
   public NodeDescription description() {
-    var description = describer.describe().toBuilder();
+    var description = describer.describe().toBuilder().addAllFormerNodeIds(formerNodeIds);
     networks.describe(description);
     engine.describe(description);
     // Sorted, because the managers store every description that differs from the last.

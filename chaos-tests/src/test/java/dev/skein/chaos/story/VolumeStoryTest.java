@@ -221,8 +221,26 @@ final class VolumeStoryTest {
 
   @Test
   @Order(7)
-  void volumesOutliveTheirNodesMembership() {
+  void aMachineThatWasRemovedAndJoinsAgainGetsItsReplicaBack() throws Exception {
+    cli.ok(words("node update --availability active w1"));
+    cli.ok(words("node update --availability pause m1"));
+    cli.ok(
+        words(
+            "service create -d --name kept --init --restart-delay 0s --mount ? ? sh -c ?",
+            "src=kept,dst=/data",
+            CLUSTER.image(),
+            "echo >>/data/runs; echo run $(wc -l </data/runs); exec sleep 100000"));
+    Tasks.awaitRunning(manager, "kept", 1);
+    cli.ok(words("node update --availability active m1"));
     worker.cli().ok(words("swarm leave"));
     assertThat(data().resolve("runs")).isNotEmptyFile();
+    assertThat(cli.run(words("node rm --force w1")).err())
+        .contains("kept.1 has its data in the volume kept on node w1");
+    awaitOutput("service ps --no-trunc kept", "the node was removed");
+    CLUSTER.join(worker, manager, "worker");
+    Await.until(
+        "the replica runs a second time on its data",
+        SOON,
+        () -> assertThat(worker.data().resolve("volumes/kept/_data/runs")).hasSize(2));
   }
 }

@@ -45,7 +45,10 @@ final class ForEachArgument {
       Step remove =
           name -> {
             Query query = Query.of(path, name);
-            client.delete((arguments.is("force") ? query.with("force", "1") : query).toString());
+            ServiceCommands.warn(
+                context,
+                client.delete(
+                    (arguments.is("force") ? query.with("force", "1") : query).toString()));
             context.println(name);
           };
       return run(context, arguments.positional(), remove);

@@ -1,5 +1,6 @@
 package dev.skein.cli.command;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.EngineClient;
@@ -91,8 +92,9 @@ final class NodeCommands {
             });
   }
 
-  static void post(EngineClient client, JsonObject node, JsonObject spec) throws IOException {
-    client.post(
+  static JsonElement post(EngineClient client, JsonObject node, JsonObject spec)
+      throws IOException {
+    return client.post(
         Query.of("/nodes", Json.text(node, "ID"))
             .path("/update")
             .with("version", Json.number(node, "Version.Index", 0))
@@ -131,7 +133,7 @@ final class NodeCommands {
           JsonObject node = get(client, name);
           JsonObject spec = Json.make(node, "Spec");
           edit(spec, arguments);
-          post(client, node, spec);
+          ServiceCommands.warn(context, post(client, node, spec));
           return node;
         });
     context.println(name);

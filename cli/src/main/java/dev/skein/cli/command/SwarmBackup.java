@@ -106,7 +106,9 @@ final class SwarmBackup {
             SwarmCommands.DATA_ADDRESS,
             SwarmCommands.LISTEN,
             SwarmCommands.AVAILABILITY,
-            Flag.bool("drop-nodes", "Forget and lock out the backup's nodes; place all tasks anew"),
+            Flag.bool(
+                "drop-nodes",
+                "Forget and lock out the backup's nodes; all tasks start anew, with empty volumes"),
             Flag.duration("rejoin-within", "How long to wait for a node before its tasks move")
                 .byDefault("5m"))
         .arguments(1, 1)
@@ -128,6 +130,13 @@ final class SwarmBackup {
     arguments.copy("drop-nodes", options, "DropNodes");
     arguments.copy("rejoin-within", options, "RejoinWithin");
     BackupFile file = file(arguments);
+    if (arguments.is("drop-nodes") && !arguments.has("availability")) {
+      context
+          .err()
+          .println(
+              "Warning: replicas start without the volumes of the dropped nodes. With"
+                  + " --availability pause, they wait until you have put their data back.");
+    }
     try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
       JsonObject restored = file.restore(client, passphrase(arguments, false), options);
       String id = Json.text(restored, "NodeID");

@@ -71,7 +71,7 @@ final class NodeRoutes {
             .setKeepBeyondDocker(request.isDockers())
             .setSpec(Queries.body(request, NodeSpec.getDefaultInstance()));
     var updated = control.call().updateNode(update.build());
-    return new Response.Empty(200).at(updated.getVersion().getIndex());
+    return done(updated.getWarningsList()).at(updated.getVersion().getIndex());
   }
 
   private Response lead(Request request) throws StatusException {
@@ -85,6 +85,16 @@ final class NodeRoutes {
             .setRef(request.parameter("id"))
             .setForce(request.flag("force"));
     var removed = control.call().removeNode(removal.build());
-    return new Response.Empty(200).at(removed.getIndex());
+    return done(removed.getWarningsList()).at(removed.getIndex());
+  }
+
+  /// Without warnings the answer is empty, as Docker's is.
+  private static Response done(List<String> warnings) {
+    if (warnings.isEmpty()) {
+      return new Response.Empty(200);
+    }
+    var json = new JsonObject();
+    ServiceRoutes.addWarnings(json, warnings);
+    return Response.json(json);
   }
 }

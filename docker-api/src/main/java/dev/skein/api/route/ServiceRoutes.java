@@ -165,7 +165,7 @@ final class ServiceRoutes {
   }
 
   /// Writes null without warnings, as Docker does.
-  private static void addWarnings(JsonObject json, List<String> warnings) {
+  static void addWarnings(JsonObject json, List<String> warnings) {
     var array = new JsonArray();
     warnings.forEach(array::add);
     json.add("Warnings", warnings.isEmpty() ? JsonNull.INSTANCE : array);

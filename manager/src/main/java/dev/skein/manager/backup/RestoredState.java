@@ -43,7 +43,7 @@ public final class RestoredState {
             .clearUpgrade()
             .clearBackupStatus();
     if (request.getDropNodes()) {
-      cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation();
+      cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation().clearRemovedNodes();
     }
     cluster.setJoinTokens(JoinToken.createBoth(cluster.getRootCa(), random));
     if (cluster.hasRootRotation()) {

@@ -16,6 +16,7 @@ import dev.skein.state.ratis.PeerStatus;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /// Validates each mutation against a state, and returns the changes to propose. Thread-safe.
 public final class Admission {
@@ -72,7 +73,9 @@ public final class Admission {
     for (var change : admitted.changes()) {
       requireKnown(state, change.hasCreate() ? change.getCreate() : change.getUpdate());
     }
-    return admitted;
+    return admitted.with(
+        Stream.concat(admitted.warnings().stream(), VolumeWarnings.of(state, admitted).stream())
+            .toList());
   }
 
   /// Refuses fields that some managers don't know yet: those managers would stop.

@@ -339,7 +339,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     change(
         observer,
         new Mutation.UpdateNode(request, clock.instant()),
-        done -> UpdateNodeResponse.newBuilder().setVersion(done.version()).build());
+        done ->
+            UpdateNodeResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   @Override
@@ -347,7 +351,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     change(
         observer,
         new Mutation.RemoveNode(request),
-        done -> RemoveNodeResponse.newBuilder().setIndex(done.index()).build());
+        done ->
+            RemoveNodeResponse.newBuilder()
+                .setIndex(done.index())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   @Override

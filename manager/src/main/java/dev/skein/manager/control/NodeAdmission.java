@@ -4,6 +4,7 @@ import static dev.skein.manager.control.Rejection.invalid;
 import static dev.skein.manager.control.Rejection.precondition;
 
 import dev.skein.manager.control.Admission.Admitted;
+import dev.skein.manager.volume.ClaimHolders;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -76,8 +77,11 @@ final class NodeAdmission {
           "node %s is not down and can't be removed: make it leave the swarm first, or use --force",
           node.getId());
     }
-    return Admitted.of(
-        node.getId(), ChangeSets.remove(Kinds.NODE, node.getId(), node.getVersion()));
+    var removal = ChangeSets.remove(Kinds.NODE, node.getId(), node.getVersion());
+    var cluster = ClaimHolders.afterRemoval(state, node);
+    return cluster == null
+        ? Admitted.of(node.getId(), removal)
+        : new Admitted(node.getId(), List.of(removal, ChangeSets.update(cluster)), List.of());
   }
 
   static void check(NodeSpec spec) throws Rejection {

@@ -66,6 +66,7 @@ public final class Intake {
   /// Maximum count of a generic resource, as in the daemon's option.
   static final long COUNT = 999_999_999_999_999_999L;
 
+  private static final int FORMER_NODES = 8;
   private static final int REMARKS = 8;
   private static final int WIREGUARD_KEY_BYTES = 32;
   private static final int PORT = 65_535;
@@ -120,6 +121,10 @@ public final class Intake {
     taken.setFeatureLevel((int) amount("feature level", told.getFeatureLevel()));
     taken.addAllCapabilities(
         some("capabilities", told.getCapabilitiesList(), this::capability, Capability::getName));
+    told.getFormerNodeIdsList().stream()
+        .filter(Intake::isWord)
+        .limit(FORMER_NODES)
+        .forEach(taken::addFormerNodeIds);
     networks(told, taken);
     return taken.build();
   }

@@ -172,7 +172,8 @@ public record Requirements(
     return null;
   }
 
-  boolean constraintsHold(Node node) {
+  /// Whether the node satisfies all placement constraints.
+  public boolean constraintsHold(Node node) {
     if (constraints == null) {
       return false;
     }

@@ -140,7 +140,13 @@ public final class SchedulePlanner implements Planner {
       var waiting =
           "waiting for node %s, which has its volume %s"
               .formatted(NodeNames.of(home.node()), home.volume());
-      if (home.isOccupied(task, state)) {
+      if (state.node(home.node().getId()) == null) {
+        explain(
+            task,
+            waiting
+                + " (the node was removed: join its machine again, or start without the data with"
+                + " --volume-roaming)");
+      } else if (home.isOccupied(task, state)) {
         explain(task, waiting + " (the task before it is still stopping)");
       } else {
         placeOn(home.node(), task, waiting);

@@ -1,6 +1,7 @@
 package dev.skein.manager.volume;
 
 import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.model.TaskStates;
@@ -17,10 +18,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /// Records on each node which replicas last started there with a local volume. The record outlives
-/// task history and the service itself, and goes with the node. Nodes have no say in it, so none
-/// can attract another's tasks.
+/// task history and the service itself, and passes to the new node of a machine that left and
+/// joined again. Nodes have no other say in it, so no member can attract another member's tasks.
 ///
 /// Runs before the planners that replace tasks.
 public final class ClaimPlanner implements Planner {
@@ -35,15 +37,68 @@ public final class ClaimPlanner implements Planner {
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var plan = Plan.builder();
     var uses = uses(state, dirty);
-    if (!uses.isEmpty()) {
-      for (var node : state.nodes().values()) {
-        var claims = bounded(claims(node, uses), state);
-        if (!claims.equals(node.getVolumeClaimsList())) {
-          plan.update(node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build());
+    if (uses.isEmpty() && dirty.nodes().isEmpty()) {
+      return plan.build();
+    }
+    var holders = ClaimHolders.of(state);
+    var claims = new HashMap<String, List<VolumeClaim>>();
+    holders.forEach(node -> claims.put(node.getId(), claims(node, uses)));
+    inherit(holders, claims);
+    var removed = new ArrayList<Node>();
+    for (var node : holders) {
+      var kept = bounded(claims.getOrDefault(node.getId(), List.of()), state);
+      if (state.node(node.getId()) == null) {
+        if (!kept.isEmpty()) {
+          removed.add(with(node, kept));
+        }
+      } else if (!kept.equals(node.getVolumeClaimsList())) {
+        plan.update(with(node, kept));
+      }
+    }
+    var cluster = state.cluster();
+    if (cluster != null && !removed.equals(cluster.getRemovedNodesList())) {
+      plan.update(cluster.toBuilder().clearRemovedNodes().addAllRemovedNodes(removed).build());
+    }
+    return plan.build();
+  }
+
+  private static Node with(Node node, List<VolumeClaim> claims) {
+    return node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build();
+  }
+
+  /// Gives the claims of each machine's former nodes to its present node. A former node keeps them
+  /// until the heir's are stored, because a plan's changes may be committed one by one.
+  private static void inherit(List<Node> holders, Map<String, List<VolumeClaim>> claims) {
+    for (var former : holders) {
+      var left = claims.getOrDefault(former.getId(), List.of());
+      if (left.isEmpty() || !Lineage.isDown(former)) {
+        continue;
+      }
+      for (var heir : holders) {
+        if (ClaimHolders.succeeds(heir, former)) {
+          claims.merge(heir.getId(), left, ClaimPlanner::merged);
+          var stored = heir.getVolumeClaimsList();
+          if (merged(stored, left).equals(stored)) {
+            claims.remove(former.getId());
+          }
+          break;
         }
       }
     }
-    return plan.build();
+  }
+
+  private static List<VolumeClaim> merged(List<VolumeClaim> first, List<VolumeClaim> second) {
+    return claims(slots(Stream.concat(first.stream(), second.stream()).toList()));
+  }
+
+  private static Map<Key, Set<Integer>> slots(List<VolumeClaim> claims) {
+    var slots = new LinkedHashMap<Key, Set<Integer>>();
+    for (var claim : claims) {
+      slots
+          .computeIfAbsent(new Key(claim.getService(), claim.getVolume()), _ -> new TreeSet<>())
+          .addAll(claim.getSlotsList());
+    }
+    return slots;
   }
 
   /// For each volume of the changed slots, the node on which each slot uses it now.
@@ -80,11 +135,10 @@ public final class ClaimPlanner implements Planner {
   }
 
   private static List<VolumeClaim> claims(Node node, Map<Key, Map<Integer, String>> uses) {
-    var slots = new LinkedHashMap<Key, Set<Integer>>();
-    for (var claim : node.getVolumeClaimsList()) {
-      slots.put(
-          new Key(claim.getService(), claim.getVolume()), new TreeSet<>(claim.getSlotsList()));
+    if (uses.isEmpty()) {
+      return node.getVolumeClaimsList();
     }
+    var slots = slots(node.getVolumeClaimsList());
     uses.forEach(
         (key, nodes) -> {
           var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
@@ -93,6 +147,10 @@ public final class ClaimPlanner implements Planner {
               .filter(slot -> node.getId().equals(nodes.get(slot)))
               .forEach(here::add);
         });
+    return claims(slots);
+  }
+
+  private static List<VolumeClaim> claims(Map<Key, Set<Integer>> slots) {
     return slots.entrySet().stream()
         .filter(entry -> !entry.getValue().isEmpty())
         .map(

@@ -28,7 +28,7 @@ public final class VolumeHomes {
 
   private VolumeHomes() {}
 
-  /// The node that has a replica's volume.
+  /// The node that has a replica's volume. The node may have been removed.
   public record Home(Node node, String volume) {
 
     /// Whether the task would start while an earlier one of its replica still writes to the volume:
@@ -94,7 +94,7 @@ public final class VolumeHomes {
       return Map.of();
     }
     var homes = new HashMap<Integer, Home>();
-    for (var node : state.nodes().values()) {
+    for (var node : ClaimHolders.of(state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
             && volumes.contains(claim.getVolume())

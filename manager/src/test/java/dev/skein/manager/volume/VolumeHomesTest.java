@@ -2,19 +2,30 @@ package dev.skein.manager.volume;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.control.Admission;
+import dev.skein.manager.control.Mutation;
+import dev.skein.manager.control.Rejection;
+import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.schedule.PlacementReasons;
 import dev.skein.manager.schedule.WaitReasons;
 import dev.skein.model.Features;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
+import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ChangeSets;
+import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -118,10 +129,134 @@ class VolumeHomesTest {
     assertThat(node(1)).isEqualTo("z");
   }
 
+  private void rejoin(String name, String former) {
+    join(name);
+    world.node(
+        name,
+        node -> node.setDescription(node.getDescription().toBuilder().addFormerNodeIds(former)));
+  }
+
+  private void leave(String name) {
+    world
+        .node(
+            name,
+            node ->
+                node.setStatus(
+                    node.getStatus().toBuilder()
+                        .setState(NodeState.NODE_STATE_DOWN)
+                        .setSince(Times.timestamp(world.now()))))
+        .work();
+  }
+
+  /// Admits and commits a command, and returns its warnings.
+  private List<String> command(Mutation mutation) throws Rejection {
+    var admitted =
+        new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom())
+            .admit(world.state(), mutation);
+    admitted.changes().forEach(world::change);
+    return admitted.warnings();
+  }
+
+  private List<String> remove(String name) throws Rejection {
+    return command(new Mutation.RemoveNode(RemoveNodeRequest.newBuilder().setRef(name).build()));
+  }
+
+  private List<String> update(ServiceSpec.Builder spec) throws Rejection {
+    var request = UpdateServiceRequest.newBuilder().setRef("db").setSpec(spec);
+    return command(new Mutation.UpdateService(request.build(), world.now()));
+  }
+
+  private ServiceSpec.Builder container() {
+    var spec = stateful("db", "data");
+    spec.getTaskTemplateBuilder().setRuntime("container").getContainerSpecBuilder().setImage("db");
+    return spec;
+  }
+
   @Test
-  void removingTheNodeFreesTheReplica() {
-    world.nodeState("z", NodeState.NODE_STATE_DOWN).work().removeNode("z");
+  void aMachineThatLeavesAndJoinsAgainGetsItsReplicaBack() throws Rejection {
+    leave("z");
+    rejoin("z2", "z");
+    assertThat(node(1)).isEqualTo("z2");
+    assertThat(world.state().node("z").getVolumeClaimsList()).isEmpty();
+    assertThat(remove("z")).isEmpty();
+    assertThat(node(1)).isEqualTo("z2");
+  }
+
+  @Test
+  void aMachineMayJoinAgainBeforeItsFormerNodeIsDown() {
+    rejoin("z2", "z");
+    assertThat(node(1)).isEqualTo("z");
+    leave("z");
+    assertThat(node(1)).isEqualTo("z2");
+  }
+
+  @Test
+  void aCopyOfTheDiskAttractsNoReplica() {
+    rejoin("clone", "z");
+    world.work().pass(Duration.ofHours(1));
+    leave("z");
+    assertThat(node(1)).isEmpty();
+    assertThat(reason(1)).startsWith("waiting for node z,");
+  }
+
+  @Test
+  void theReplicaOfARemovedNodeWaitsForItsMachine() throws Rejection {
+    leave("z");
+    assertThat(remove("z"))
+        .singleElement()
+        .asString()
+        .startsWith("db.1 has its data in the volume data on node z, and waits");
+    assertThat(node(1)).isEmpty();
+    assertThat(reason(1)).contains("the node was removed", "--volume-roaming");
+    world.changeLeader();
+    rejoin("z2", "z");
+    assertThat(node(1)).isEqualTo("z2");
+    assertThat(world.state().cluster().getRemovedNodesList()).isEmpty();
+  }
+
+  @Test
+  void roamingFreesTheReplicaOfARemovedNodeForGood() throws Rejection {
+    leave("z");
+    remove("z");
+    world.update("db", spec -> spec.setVolumeRoaming(true));
     assertThat(node(1)).isEqualTo("a");
+    assertThat(world.state().cluster().getRemovedNodesList()).isEmpty();
+  }
+
+  @Test
+  void removingAnEphemeralNodeFreesTheReplicaAndSaysSo() throws Rejection {
+    world.node("z", node -> node.setSpec(node.getSpec().toBuilder().setEphemeral(true)));
+    leave("z");
+    assertThat(remove("z"))
+        .containsExactly(
+            "db.1 may now start without its data, which stays in the volume data on node z");
+    assertThat(node(1)).isEqualTo("a");
+  }
+
+  @Test
+  void eachChangeThatPartsAReplicaFromItsDataSaysSo() throws Rejection {
+    var parted = "db.1 may now start without its data, which stays in the volume data on node z";
+    world.update("db", _ -> container());
+    assertThat(update(container().putLabels("a", "b"))).isEmpty();
+    assertThat(update(container().setVolumeRoaming(true))).containsExactly(parted);
+    assertThat(update(container())).isEmpty();
+    var renamed = container();
+    renamed.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setSource("dta");
+    assertThat(update(renamed)).containsExactly(parted);
+    assertThat(update(container())).isEmpty();
+    var constrained = container();
+    var placement = constrained.getTaskTemplateBuilder().getPlacementBuilder();
+    placement.addConstraints("node.hostname==a");
+    assertThat(update(constrained)).containsExactly(parted);
+    placement.setConstraints(0, "node.labels.disk!=slow");
+    assertThat(update(constrained)).isEmpty();
+    var labelled =
+        world.state().node("z").getSpec().toBuilder()
+            .setRole(NodeRole.NODE_ROLE_WORKER)
+            .putLabels("disk", "slow");
+    var request = UpdateNodeRequest.newBuilder().setRef("z").setSpec(labelled);
+    assertThat(command(new Mutation.UpdateNode(request.build(), world.now())))
+        .containsExactly(parted);
   }
 
   @Test

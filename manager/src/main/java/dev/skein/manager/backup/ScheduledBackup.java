@@ -26,6 +26,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,12 +71,37 @@ record ScheduledBackup(
     }
   }
 
+  /// Records as a failure that the backup which began at `since` has not ended. Records nothing if
+  /// the cluster has changed, perhaps by that backup's own result.
+  void recordHanging(Cluster cluster, Instant since) {
+    var now = clock.instant();
+    var reason =
+        "%s has not taken the backup that began at %s: check its mount, or set another --backup-dir"
+            .formatted(
+                cluster.getSpec().getBackup().getDirectory(),
+                since.truncatedTo(ChronoUnit.SECONDS));
+    LOG.warn("the scheduled backup hangs: {}", reason);
+    var changed = cluster.toBuilder();
+    changed
+        .getBackupStatusBuilder()
+        .setRootDigest(cluster.getRootCa().getDigest())
+        .setLastFailureAt(Times.timestamp(now))
+        .setError(name(store.state()) + ": " + reason)
+        .setNextAt(Times.timestamp(now.plus(RETRY)));
+    // If this is refused, the backup stays due, and the scheduler reports it again.
+    var _ = store.propose(ChangeSets.of(now, ChangeSets.update(changed.build())));
+  }
+
+  private String name(ClusterState state) {
+    var self = state.node(nodeId);
+    return self == null ? nodeId : NodeNames.of(self);
+  }
+
   private BackupStatus attempt(ClusterState state, Cluster cluster) {
     var config = cluster.getSpec().getBackup();
     var status =
         cluster.getBackupStatus().toBuilder().setRootDigest(cluster.getRootCa().getDigest());
-    var self = state.node(nodeId);
-    var name = self == null ? nodeId : NodeNames.of(self);
+    var name = name(state);
     var now = clock.instant();
     var retry = now.plus(RETRY);
     var next = retry;

@@ -18,7 +18,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class ScheduledBackupTest {
@@ -28,6 +32,16 @@ class ScheduledBackupTest {
   private final InMemoryStore store = new InMemoryStore();
 
   private Cluster backUpTo(Path directory) {
+    schedule(directory);
+    new ScheduledBackup(store, "m1", () -> NOON, new SecureRandom()).run();
+    return cluster();
+  }
+
+  private Cluster cluster() {
+    return Objects.requireNonNull(store.state().cluster());
+  }
+
+  private void schedule(Path directory) {
     var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
     cluster
         .getSpecBuilder()
@@ -46,8 +60,6 @@ class ScheduledBackupTest {
             NOON,
             ChangeSets.create(cluster.build()),
             ChangeSets.create(Kinds.SECRET, secret.build())));
-    new ScheduledBackup(store, "m1", () -> NOON, new SecureRandom()).run();
-    return Objects.requireNonNull(store.state().cluster());
   }
 
   @Test
@@ -107,5 +119,32 @@ class ScheduledBackupTest {
     assertThat(ScheduledBackup.isDue(cluster.build(), NOON.minus(Duration.ofDays(1)))).isTrue();
     cluster.getRootCaBuilder().setDigest("new");
     assertThat(ScheduledBackup.isDue(cluster.build(), NOON)).isTrue();
+  }
+
+  @Test
+  @Timeout(60)
+  void aBackupThatHangsIsReportedAndDelaysNoneToAnotherDirectory() throws Exception {
+    schedule(Path.of("/hung"));
+    var now = new AtomicReference<>(NOON);
+    var scheduler = new BackupScheduler(store, "m1", now::get, new SecureRandom());
+    var mount = new Semaphore(0);
+    try {
+      scheduler.look(mount::acquireUninterruptibly);
+      scheduler.look(mount::acquireUninterruptibly);
+      assertThat(cluster().getBackupStatus().getError()).isEmpty();
+      now.set(NOON.plus(BackupScheduler.PATIENCE));
+      scheduler.look(mount::acquireUninterruptibly);
+      assertThat(cluster().getBackupStatus().getError())
+          .startsWith("m1: /hung has not taken the backup that began at 2026-03-05T12:00:00Z");
+
+      var moved = cluster().toBuilder().clearBackupStatus();
+      moved.getSpecBuilder().getBackupBuilder().setDirectory("/other");
+      store.commit(ChangeSets.of(NOON, ChangeSets.update(moved.build())));
+      var begun = new CountDownLatch(1);
+      scheduler.look(begun::countDown);
+      begun.await();
+    } finally {
+      mount.release();
+    }
   }
 }

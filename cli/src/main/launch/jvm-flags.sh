@@ -14,8 +14,8 @@ native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.allocator.maxOrder=6
 # C1 alone: a daemon works in bursts, which end before C2 has paid for itself. Without relocation
 # the cache is mapped as it is, and its pages are shared.
 code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
-# A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, a hanging disk
-# would stop heartbeats and proxies too: the audit log, the journal and Raft's mark each take one. Idle ones end.
+# A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, every slow write
+# would delay the others until Carriers has replaced its carrier. Idle ones end.
 thread_flags='-Djdk.virtualThreadScheduler.parallelism=8'
 daemon_flags="$heap_flags $native_flags $code_flags $thread_flags $server_flags"
 # The properties spare each command a search of all jars, and converters that no option uses. It compiles late and

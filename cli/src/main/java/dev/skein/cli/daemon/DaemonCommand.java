@@ -22,6 +22,7 @@ import dev.skein.state.ratis.RatisLogging;
 import dev.skein.state.seal.BoringSsl;
 import dev.skein.worker.GenericResources;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.os.Carriers;
 import dev.skein.worker.runtime.os.IdleMemory;
 import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
@@ -120,7 +121,8 @@ public final class DaemonCommand implements CommandProvider {
     Thread.setDefaultUncaughtExceptionHandler(
         new FailFast(() -> context.interrupts().await(0), die));
     Priority.raise();
-    try (var _ = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
+    try (var _ = Carriers.watch();
+        var _ = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
       while (!context.interrupts().await(IdleMemory.TICK.toNanos())) {
         memory.check();

@@ -220,9 +220,12 @@ final class Convergence {
     return STOPPED.contains(desired) && !desired.equals("complete");
   }
 
-  // An update that was rolled back has failed.
+  // An update that was rolled back has failed. That uses up the previous spec, which a change of a
+  // rollback's options does not.
   private @Nullable String rolledBack(JsonObject service) {
-    return !rollbackAsked && updateState(service).equals("rollback_completed")
+    return !rollbackAsked
+            && updateState(service).equals("rollback_completed")
+            && !service.has("PreviousSpec")
         ? "service rolled back: " + Json.text(service, "UpdateStatus.Message")
         : null;
   }

@@ -218,6 +218,14 @@ class ConvergenceTest {
   }
 
   @Test
+  void aRollbackWhoseOptionsWereChangedIsASuccess() {
+    JsonObject service = status("rollback_completed");
+    service.add("PreviousSpec", new JsonObject());
+    progress(service, 0, running(1));
+    assertThat(progress(service, 5 * SECOND, running(1)).outcome()).isEqualTo(new Outcome(null));
+  }
+
+  @Test
   void aRollbackThatWasAskedForIsASuccess() {
     Convergence asked = new Convergence(true);
     JsonArray tasks = array(running(1));

@@ -298,6 +298,12 @@ final class ServiceAdmission {
     if (!(belongs && service.hasPreviousSpec() && isUnderWay(state, service))) {
       updated.setPreviousSpec(service.getSpec()).setPreviousSpecVersion(service.getSpecVersion());
     }
+    if (sameRevision
+        && Updates.isRollingBack(service)
+        && !spec.getRollbackConfig().equals(service.getSpec().getRollbackConfig())) {
+      // As an update it would ignore the new options.
+      return updated.setUpdateStatus(rollbackStarted("rollback with changed options", now)).build();
+    }
     var watched =
         sameRevision
             && service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_UPDATING
@@ -353,13 +359,14 @@ final class ServiceAdmission {
     if (Jobs.isJob(service)) {
       return rolledBack.clearUpdateStatus().build();
     }
-    return rolledBack
-        .setUpdateStatus(
-            UpdateStatus.newBuilder()
-                .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
-                .setStartedAt(Times.timestamp(now))
-                .setMessage("manually requested rollback"))
-        .build();
+    return rolledBack.setUpdateStatus(rollbackStarted("manually requested rollback", now)).build();
+  }
+
+  private static UpdateStatus.Builder rollbackStarted(String message, Instant now) {
+    return UpdateStatus.newBuilder()
+        .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
+        .setStartedAt(Times.timestamp(now))
+        .setMessage(message);
   }
 
   /// Promotes the current revision's canaries, even before their monitoring period is over.

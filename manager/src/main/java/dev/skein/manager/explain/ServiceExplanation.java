@@ -172,7 +172,12 @@ public final class ServiceExplanation {
   private void addUpdate(boolean paused) {
     var update = service.getUpdateStatus();
     var message = update.getMessage();
-    if (paused) {
+    if (paused && (Updates.isRollingBack(service) || !service.hasPreviousSpec())) {
+      // There is nothing to go back to.
+      answer.addSentences(
+          "Its update has stopped: %s. Update the service again to go on."
+              .formatted(message.isEmpty() ? "paused" : message));
+    } else if (paused) {
       answer.addSentences(
           "Its update has stopped: %s. Update the service again to go on, or go back with"
                   .formatted(message.isEmpty() ? "paused" : message)

@@ -34,4 +34,11 @@ public final class Updates {
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(service.getSpec()));
     return spec.build();
   }
+
+  /// Whether a rollback goes on or is paused.
+  public static boolean isRollingBack(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_ROLLBACK_STARTED
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
 }

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.NodeNames;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Slot;
+import dev.skein.manager.plan.Updates;
 import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -17,7 +18,6 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
-import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -244,13 +244,17 @@ public final class SchedulePlanner implements Planner {
 
     private String besideTheOldOne(Task task) {
       var service = state.service(task.getServiceId());
-      var rollback =
-          service != null
-              && service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_STARTED;
-      return "no node has room for a second task of %s beside the old one; use --%s-order stop-first"
+      if (service == null) {
+        return Refusals.NO_NODE;
+      }
+      var spec = service.getSpec();
+      return "no node has room for a second task of %s beside the old one; use --%s-order stop-first%s"
           .formatted(
-              service == null ? task.getServiceId() : service.getSpec().getName(),
-              rollback ? "rollback" : "update");
+              spec.getName(),
+              Updates.isRollingBack(service) ? "rollback" : "update",
+              spec.hasMaxUnavailable() && spec.getMaxUnavailable() == 0
+                  ? " --max-unavailable 1"
+                  : "");
     }
 
     private void assign(Task task, Node node) {

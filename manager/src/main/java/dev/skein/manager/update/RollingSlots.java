@@ -30,12 +30,15 @@ final class RollingSlots {
   private final List<Task> needless = new ArrayList<>();
   private final List<Task> replacements = new ArrayList<>();
   private final List<Task> ended = new ArrayList<>();
+  private final boolean stopFirst;
   private int slotCount;
   private Instant changedAt = Instant.EPOCH;
   // The earliest time at which the answers below change by themselves.
   private @Nullable Instant changesAt;
 
-  RollingSlots(ClusterState state, ServiceRevisions service, Instant now) {
+  /// @param stopFirst whether old tasks must stop before their replacements start
+  RollingSlots(ClusterState state, ServiceRevisions service, boolean stopFirst, Instant now) {
+    this.stopFirst = stopFirst;
     this.state = state;
     this.service = service;
     this.now = now;
@@ -71,12 +74,25 @@ final class RollingSlots {
     if (stays != null) {
       filling.stream().filter(task -> !task.equals(stays)).forEach(needless::add);
     } else if (isOfThisRevision(last)) {
-      replacements.add(last);
+      if (stopFirst && waitsBesideAnOldTask(filling)) {
+        // The order has changed since this replacement began, so it begins again.
+        outOfDate.add(lineage);
+      } else {
+        replacements.add(last);
+      }
     } else if (!service.isUpToDate(last, state.node(last.getNodeId()))
         // A global service's task on a lost node is updated when the node returns.
         && !Lineage.isLost(last, state)) {
       outOfDate.add(lineage);
     }
+  }
+
+  private boolean waitsBesideAnOldTask(List<Task> filling) {
+    return TaskStates.isBefore(
+            filling.getLast().getStatus().getState(), TaskState.TASK_STATE_RUNNING)
+        && filling.stream()
+            .anyMatch(
+                task -> isRunning(task) && !service.isUpToDate(task, state.node(task.getNodeId())));
   }
 
   /// The task that was to be replaced, but runs what the service has gone back to.

@@ -99,13 +99,15 @@ public final class UpdatePlanner implements Planner {
     }
 
     void roll(Service service) {
-      var slots = new RollingSlots(state, new ServiceRevisions(service), now);
+      var rollout = Rollout.of(service);
+      // What a completed start-first rollback has left is not subject to the order of updates.
+      var stopFirst = !rollout.isStartFirst() && !service.getUpdateStatus().hasCompletedAt();
+      var slots = new RollingSlots(state, new ServiceRevisions(service), stopFirst, now);
       // If the service went back to what a slot still runs, the slot's replacement is needless.
       slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
       if (isPaused(service)) {
         return;
       }
-      var rollout = Rollout.of(service);
       if (!Updates.isRolling(service)) {
         if (!slots.outOfDate().isEmpty()) {
           begin(service);

@@ -7,7 +7,9 @@ import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
 import java.security.SecureRandom;
@@ -150,5 +152,22 @@ class ServiceUpdateTest {
     assertThat(Lookup.service(store.state(), "web").getSpec().getName()).isEqualTo("Web");
     admit(new Mutation.RemoveService(RemoveServiceRequest.newBuilder().setRef("wEB").build()));
     assertThat(store.state().serviceByName("Web")).isNull();
+  }
+
+  @Test
+  void otherOptionsOfARollbackResumeItAsARollback() throws Rejection {
+    create(Specs.web());
+    var paused = web().toBuilder();
+    paused.getUpdateStatusBuilder().setState(UpdateState.UPDATE_STATE_ROLLBACK_PAUSED);
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(paused.build())));
+    var spec = Specs.web().toBuilder();
+    spec.getRollbackConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_STOP_FIRST);
+    update(spec.build());
+    assertThat(web().getUpdateStatus().getState())
+        .isEqualTo(UpdateState.UPDATE_STATE_ROLLBACK_STARTED);
+    spec.getRollbackConfigBuilder().setParallelism(2);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("A=1");
+    update(spec.build());
+    assertThat(web().hasUpdateStatus()).as("a new revision is an update").isFalse();
   }
 }

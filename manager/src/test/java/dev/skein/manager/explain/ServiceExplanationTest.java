@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NodeAvailability;
@@ -17,8 +18,10 @@ import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.state.ChangeSets;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ServiceExplanationTest {
@@ -339,5 +342,20 @@ class ServiceExplanationTest {
             "Its update holds at its canaries: 1 of 3 replicas run the new version; the update"
                 + " waits to be promoted or rolled back. Go on with 'skein service promote web', or"
                 + " go back with 'skein service update --rollback web'.");
+  }
+
+  @Test
+  void aRollbackThatStoppedIsNotToBeRolledBack() {
+    var config = UpdateConfig.newBuilder().setFailureAction(FailureAction.FAILURE_ACTION_ROLLBACK);
+    world.nodes("a").create(replicated("web", 2).setUpdateConfig(config)).work();
+    world.newArgs("web", "bad");
+    for (var version : List.of(2, 3)) {
+      world.settle().workExcept(task -> task.getSpecVersion() == version);
+      world.at("web", version).forEach(world::fail);
+    }
+    world.settle();
+    assertThat(explain().getSentencesList())
+        .anyMatch(sentence -> sentence.contains("rollback paused"))
+        .noneMatch(sentence -> sentence.contains("--rollback"));
   }
 }

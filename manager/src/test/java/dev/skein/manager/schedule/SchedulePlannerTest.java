@@ -140,6 +140,14 @@ class SchedulePlannerTest {
   }
 
   @Test
+  void stopFirstIsAdvisedWithTheBudgetThatItNeeds() {
+    var spec = reserving("web", 1, 3_000_000_000L).setMaxUnavailable(0);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.nodes("a").create(spec).work().newArgs("web", "new").work();
+    assertThat(reason("web")).contains("use --update-order stop-first --max-unavailable 1 (");
+  }
+
+  @Test
   void aReplacementThatFitsNowhereIsNotKeptWaitingByTheOldTask() {
     var spec = reserving("web", 1, 3_000_000_000L);
     spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);

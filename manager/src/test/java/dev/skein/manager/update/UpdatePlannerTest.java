@@ -429,4 +429,40 @@ class UpdatePlannerTest {
     world.passWorking(Duration.ofMinutes(1));
     assertThat(world.service("web").getRevisionsCount()).isZero();
   }
+
+  /// Each of three nodes has room for one replica, so no start-first replacement finds a node.
+  private void waitForRoom(UpdateConfig.Builder config) {
+    var spec = web(3, config.setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST));
+    reservations(spec).setMemoryBytes(3_000_000_000L);
+    world.nodes("a", "b", "c").create(spec).work().newArgs("web", "new").work();
+    assertThat(world.running("web")).hasSize(3).allMatch(task -> task.getSpecVersion() == 1);
+  }
+
+  private void stopFirst() {
+    var config = update().setOrder(UpdateOrder.UPDATE_ORDER_STOP_FIRST);
+    world.update("web", spec -> spec.setUpdateConfig(config));
+  }
+
+  @Test
+  void stopFirstMovesTheSlotThatWaitsForRoom() {
+    waitForRoom(update());
+    stopFirst();
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(world.running("web")).hasSize(3).allMatch(task -> task.getSpecVersion() == 2);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
+
+  @Test
+  void stopFirstResumesAPausedUpdateWhoseSlotsAllWaitAndTakesThemInTurn() {
+    waitForRoom(update().setParallelism(0));
+    world.passWorking(Defaults.UPDATE_PROGRESS_DEADLINE.plusSeconds(1));
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
+    stopFirst();
+    world.settle();
+    assertThat(world.running("web")).hasSize(2);
+    assertThat(updated()).anyMatch(task -> task.getDesiredState() == TaskState.TASK_STATE_READY);
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(world.running("web")).hasSize(3).allMatch(task -> task.getSpecVersion() == 2);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
 }

@@ -24,8 +24,11 @@ public final class ConfinedPaths {
     return resolve(root, path, Optional::of);
   }
 
-  /// @param locate where the file of a path is stored, if anywhere
-  private static Path resolve(Path root, String path, Function<Path, Optional<Path>> locate)
+  /// The same for files that are stored elsewhere.
+  ///
+  /// @param locate where the file of a path is stored, if anywhere; is asked for each path on the
+  ///     way
+  public static Path resolve(Path root, String path, Function<Path, Optional<Path>> locate)
       throws IOException {
     var rest = new ArrayList<Path>();
     Path.of(path).forEach(rest::add);
@@ -56,9 +59,12 @@ public final class ConfinedPaths {
   ///
   /// @param layers the highest first
   public static Optional<Path> inLayers(List<Path> layers, String path) throws IOException {
-    Function<Path, Optional<Path>> locate =
-        wanted -> layers.stream().flatMap(layer -> inLayer(layer, wanted).stream()).findFirst();
-    return locate.apply(resolve(Path.of("/"), path, locate));
+    return locate(layers, resolve(Path.of("/"), path, wanted -> locate(layers, wanted)));
+  }
+
+  /// As [#inLayers], but follows no link.
+  public static Optional<Path> locate(List<Path> layers, Path path) {
+    return layers.stream().flatMap(layer -> inLayer(layer, path).stream()).findFirst();
   }
 
   private static Optional<Path> inLayer(Path layer, Path path) {

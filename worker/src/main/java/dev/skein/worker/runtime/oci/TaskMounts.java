@@ -17,10 +17,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
 /// The mounts of one container. runc makes them in the container's own mount namespace, so they end
 /// with it.
@@ -32,6 +33,7 @@ public final class TaskMounts {
   private static final Path DOCKERS_VOLUMES = Path.of("/var/lib/docker/volumes");
 
   private final VolumeStore store;
+  private final List<Path> layers;
   private final ContainerSpec container;
   private final Map<MountSpec, FileSystemSource> volumes = new HashMap<>();
 
@@ -39,6 +41,7 @@ public final class TaskMounts {
   public TaskMounts(String taskId, ContainerSpec container, CopyUp copyUp) throws IOException {
     this.container = container;
     store = copyUp.store();
+    layers = copyUp.layers();
     for (var mount : container.getMountsList()) {
       if (mount.getType() != MountType.MOUNT_TYPE_VOLUME) {
         continue;
@@ -65,7 +68,7 @@ public final class TaskMounts {
     }
   }
 
-  /// Writes the mounts into an OCI specification, outer ones first.
+  /// Writes the mounts into an OCI specification, in their [MountOrder].
   ///
   /// @param defaults give way to the service's mounts
   /// @param overrides replace the service's mounts
@@ -74,25 +77,34 @@ public final class TaskMounts {
       throws RuntimeRejection, IOException {
     var wanted = new ArrayList<MountSpec>();
     defaults.forEach(bind -> wanted.add(asMount(bind)));
-    wanted.addAll(container.getMountsList());
+    // An image's volume gives way to a mount that reaches the same place through a link.
+    container.getMountsList().stream()
+        .sorted(Comparator.comparing(mount -> !isAnonymousVolume(mount)))
+        .forEach(wanted::add);
     overrides.forEach(bind -> wanted.add(asMount(bind)));
     if (container.getInit()) {
       wanted.add(asMount(Init.bind()));
     }
-    var byTarget = new TreeMap<Path, MountSpec>();
-    wanted.forEach(mount -> byTarget.put(Path.of(mount.getTarget()).normalize(), mount));
+    var byTarget = new LinkedHashMap<Path, MountSpec>();
+    wanted.forEach(mount -> byTarget.putLast(Path.of(mount.getTarget()).normalize(), mount));
     var mounts = spec.getAsJsonArray("mounts").asList();
     mounts.removeIf(
         fixed -> {
           var target = Path.of(fixed.getAsJsonObject().get("destination").getAsString());
           return byTarget.keySet().stream().anyMatch(target::startsWith);
         });
+    var unordered = new ArrayList<MountOrder.Mount>();
     for (var entry : byTarget.entrySet()) {
-      mounts.add(json(entry.getKey(), entry.getValue()));
+      unordered.add(new MountOrder.Mount(entry.getKey(), source(entry.getValue())));
       if (entry.getValue().getBindOptions().getPropagation().endsWith("shared")) {
         spec.getAsJsonObject("linux").addProperty("rootfsPropagation", "rshared");
       }
     }
+    MountOrder.of(unordered, layers).forEach(mount -> mounts.add(json(mount)));
+  }
+
+  private static boolean isAnonymousVolume(MountSpec mount) {
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME && mount.getSource().isEmpty();
   }
 
   private static MountSpec asMount(Bind bind) {
@@ -103,21 +115,25 @@ public final class TaskMounts {
         .build();
   }
 
-  private JsonObject json(Path target, MountSpec mount) throws RuntimeRejection, IOException {
+  private FileSystemSource source(MountSpec mount) throws RuntimeRejection, IOException {
     var volume = volumes.get(mount);
     var source =
         volume != null
             ? part(volume, mount)
             : Mounts.type(mount) == MountType.MOUNT_TYPE_TMPFS ? tmpfs(mount) : bind(mount);
-    var options = OciJson.array(source.options());
+    var options = new ArrayList<>(source.options());
     if (mount.getReadOnly()) {
       options.add("ro");
     }
+    return new FileSystemSource(source.type(), source.device(), options);
+  }
+
+  private static JsonObject json(MountOrder.Mount mount) {
     var json = new JsonObject();
-    json.addProperty("destination", target.toString());
-    json.addProperty("type", source.type());
-    json.addProperty("source", source.device());
-    json.add("options", options);
+    json.addProperty("destination", mount.target().toString());
+    json.addProperty("type", mount.source().type());
+    json.addProperty("source", mount.source().device());
+    json.add("options", OciJson.array(mount.source().options()));
     return json;
   }
 

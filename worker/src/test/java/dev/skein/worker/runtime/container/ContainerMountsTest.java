@@ -230,6 +230,36 @@ class ContainerMountsTest {
   }
 
   @Test
+  void aMountThroughALinkHidesNeitherSecretsNorTheFilesOfEtc() throws Exception {
+    var files = lab.directory.resolve("linked");
+    Files.createDirectories(files.resolve("run"));
+    Files.createSymbolicLink(
+        Files.createDirectory(files.resolve("var")).resolve("run"), Path.of("../run"));
+    Files.createSymbolicLink(
+        Files.createDirectory(files.resolve("etc")).resolve("hostname"), Path.of("/run/name"));
+    var linked =
+        lab.registry.push(
+            "linked",
+            "1",
+            Map.of("Volumes", Map.of("/run", Map.of())),
+            List.of(lab.layer, Layers.pack(files)));
+    var secret = Files.writeString(lab.directory.resolve("secret"), "told\n");
+    var task =
+        ContainerLab.script(
+            "linked",
+            linked,
+            "hostname: 'box' mounts {type: MOUNT_TYPE_TMPFS target: '/var/run'}",
+            "cat /run/secrets/a /etc/hostname; stat -fc %T /run");
+    var binds = List.of(new ContainerOptions.Bind(secret, "/run/secrets/a", true));
+    try {
+      ContainerLab.exitOf(lab.run(task.withContainer(OciSpec.options(task).withBinds(binds))));
+      assertThat(lab.lines("linked")).containsExactly("told", "box", "tmpfs");
+    } finally {
+      lab.runtime().remove("linked");
+    }
+  }
+
+  @Test
   void theNextDaemonRemovesWhatBelongsToNoTask() throws Exception {
     var stray =
         lab.run(ContainerLab.script("stray", image, volume("named", "/data", ""), "sleep 1000"));

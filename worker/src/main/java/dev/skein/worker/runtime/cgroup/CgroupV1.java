@@ -33,6 +33,7 @@ final class CgroupV1 implements Containment {
   private static final String CPU = "cpu";
   private static final String MEMORY = "memory";
   private static final String PIDS = "pids";
+  private static final String SWAP_LIMIT = "memory.memsw.limit_in_bytes";
 
   private static final long CPU_PERIOD_MICROS = 100_000;
   private static final long NANOS_PER_CPU = 1_000_000_000;
@@ -57,6 +58,12 @@ final class CgroupV1 implements Containment {
         limit(Feature.MEMORY_LIMIT, MEMORY),
         limit(Feature.PIDS_LIMIT, PIDS),
         new Feature(Feature.PROCESS_TREE, true, "cgroup v1 freezer"));
+  }
+
+  @Override
+  public boolean limitsSwap() {
+    var mount = controllers.get(MEMORY);
+    return mount != null && Files.exists(mount.resolve(SWAP_LIMIT));
   }
 
   private Feature limit(String feature, String controller) {
@@ -108,9 +115,8 @@ final class CgroupV1 implements Containment {
       var memory = directory(MEMORY, taskId);
       var bytes = Long.toString(limits.memoryBytes());
       CgroupDirectories.write(memory.resolve("memory.limit_in_bytes"), bytes);
-      var withSwap = memory.resolve("memory.memsw.limit_in_bytes");
-      if (Files.exists(withSwap)) {
-        CgroupDirectories.write(withSwap, bytes);
+      if (limitsSwap()) {
+        CgroupDirectories.write(memory.resolve(SWAP_LIMIT), bytes);
       }
     }
     if (limits.pids() > 0) {

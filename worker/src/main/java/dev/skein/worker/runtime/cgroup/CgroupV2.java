@@ -19,6 +19,7 @@ final class CgroupV2 implements Containment {
 
   private static final long CPU_PERIOD_MICROS = 100_000;
   private static final long NANOS_PER_CPU = 1_000_000_000;
+  private static final String SWAP_LIMIT = "memory.swap.max";
 
   private final Path mount;
   private final String group;
@@ -67,6 +68,12 @@ final class CgroupV2 implements Containment {
         new Feature(Feature.PROCESS_TREE, true, "cgroup v2 cgroup.kill"));
   }
 
+  @Override
+  public boolean limitsSwap() {
+    // The top of the hierarchy never has the file.
+    return Files.exists(parent.resolve(SWAP_LIMIT));
+  }
+
   private Feature limit(String feature, String controller) {
     return controllers.contains(controller)
         ? new Feature(feature, true, "cgroup v2 " + controller)
@@ -87,9 +94,8 @@ final class CgroupV2 implements Containment {
     }
     if (limits.memoryBytes() > 0) {
       CgroupDirectories.write(cgroup.resolve("memory.max"), Long.toString(limits.memoryBytes()));
-      var swap = cgroup.resolve("memory.swap.max");
-      if (Files.exists(swap)) {
-        CgroupDirectories.write(swap, "0");
+      if (limitsSwap()) {
+        CgroupDirectories.write(cgroup.resolve(SWAP_LIMIT), "0");
       }
     }
     if (limits.pids() > 0) {

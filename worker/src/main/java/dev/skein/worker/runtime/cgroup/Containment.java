@@ -28,6 +28,11 @@ public sealed interface Containment permits CgroupV1, CgroupV2, SessionTree {
   /// The features that are enforced for tasks, and how.
   List<Feature> features();
 
+  /// Whether the kernel counts swap by cgroup, so that a memory limit can cover it.
+  default boolean limitsSwap() {
+    return false;
+  }
+
   /// Makes the task's cgroups and returns those that its first process must join before it executes
   /// the command.
   List<Path> create(String taskId, Limits limits) throws IOException;

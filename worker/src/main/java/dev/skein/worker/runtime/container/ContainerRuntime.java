@@ -25,6 +25,7 @@ import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessId;
@@ -259,7 +260,8 @@ public final class ContainerRuntime implements TaskRuntime {
     try (var staged = new StagedMounts(daemonId)) {
       ready.mounts.stage(staged);
       var options = access.withSocket(OciSpec.options(whole));
-      var made = OciSpec.of(whole, ready.user, "/skein/" + group(daemonId) + "/" + spec.id());
+      var cgroup = "/skein/" + group(daemonId) + "/" + spec.id();
+      var made = OciSpec.of(whole, ready.user, cgroup, containment.limitsSwap());
       ready.mounts.apply(
           made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
@@ -306,6 +308,7 @@ public final class ContainerRuntime implements TaskRuntime {
       return found;
     }
     new StagedMounts(daemonId).sweep();
+    Thread.ofVirtual().name("apparmor").start(Confinement::renewProfile);
     try (var entries = Files.newDirectoryStream(tasksDirectory)) {
       for (var path : entries) {
         var directory = new TaskDirectory(path);

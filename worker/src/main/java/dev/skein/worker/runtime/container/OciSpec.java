@@ -15,8 +15,6 @@ import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.Init;
 import dev.skein.worker.runtime.oci.OciJson;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,11 +29,6 @@ final class OciSpec {
   private static final long CPU_PERIOD_MICROS = 100_000;
   private static final long NANOS_PER_CPU = 1_000_000_000;
   private static final String PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
-  /// Whether this kernel counts swap by cgroup.
-  private static final boolean SWAP_IS_LIMITED =
-      Files.exists(Path.of("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes"))
-          || Files.exists(Path.of("/sys/fs/cgroup/cgroup.controllers"));
 
   private OciSpec() {}
 
@@ -125,7 +118,8 @@ final class OciSpec {
   ///
   /// @param task as [#merge] returned it
   /// @param cgroup the path below the top of each hierarchy
-  static JsonObject of(TaskSpec task, ContainerUser user, String cgroup)
+  /// @param limitsSwap whether the kernel can; if not, runc 1.1 fails on a limit for swap
+  static JsonObject of(TaskSpec task, ContainerUser user, String cgroup, boolean limitsSwap)
       throws RuntimeRejection, IOException {
     var spec = OciJson.base();
     spec.addProperty("hostname", HostFiles.hostname(task.id(), options(task)));
@@ -134,7 +128,7 @@ final class OciSpec {
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);
     connect(linux, options(task));
-    limit(linux.getAsJsonObject("resources"), task.limits());
+    limit(linux.getAsJsonObject("resources"), task.limits(), limitsSwap);
     return spec;
   }
 
@@ -183,7 +177,7 @@ final class OciSpec {
     return process;
   }
 
-  private static void limit(JsonObject resources, Limits limits) {
+  private static void limit(JsonObject resources, Limits limits, boolean limitsSwap) {
     if (limits.nanoCpus() > 0) {
       var cpu = new JsonObject();
       cpu.addProperty("period", CPU_PERIOD_MICROS);
@@ -193,7 +187,7 @@ final class OciSpec {
     if (limits.memoryBytes() > 0) {
       var memory = new JsonObject();
       memory.addProperty("limit", limits.memoryBytes());
-      if (SWAP_IS_LIMITED) {
+      if (limitsSwap) {
         // With swap: none besides.
         memory.addProperty("swap", limits.memoryBytes());
       }

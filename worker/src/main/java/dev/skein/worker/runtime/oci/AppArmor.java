@@ -7,11 +7,14 @@ import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Loads `apparmor.profile` for the daemon's first container, if the kernel has AppArmor.
+/// Loads `apparmor.profile` once, if the kernel has AppArmor.
 final class AppArmor {
 
   private static final Logger LOG = LoggerFactory.getLogger(AppArmor.class);
   private static final Path ENABLED = Path.of("/sys/module/apparmor/parameters/enabled");
+
+  /// Without a declared ABI, AppArmor 3 and later may ignore rules about the network.
+  private static final Path ABI = Path.of("/etc/apparmor.d/abi/3.0");
 
   static final String PROFILE = "skein-default";
   static final boolean IS_LOADED = load();
@@ -28,6 +31,9 @@ final class AppArmor {
               .redirectErrorStream(true)
               .start();
       try (var input = parser.outputWriter(StandardCharsets.UTF_8)) {
+        if (Files.exists(ABI)) {
+          input.write("abi <abi/3.0>,\n");
+        }
         input.write(OciJson.resource("apparmor.profile"));
       }
       var said = new String(parser.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -44,6 +44,12 @@ public final class Confinement {
 
   private Confinement() {}
 
+  /// Puts running containers under this version's AppArmor profile. The kernel keeps the profile of
+  /// an earlier daemon until it is replaced.
+  public static void renewProfile() {
+    var _ = AppArmor.IS_LOADED;
+  }
+
   /// Writes the container's rights into its OCI specification.
   ///
   /// @throws RuntimeRejection for an unreadable seccomp profile, or a device that the node lacks
@@ -51,6 +57,7 @@ public final class Confinement {
       throws RuntimeRejection, IOException {
     var process = spec.getAsJsonObject("process");
     var linux = spec.getAsJsonObject("linux");
+    Host.THERMAL_COUNTERS.forEach(linux.getAsJsonArray("maskedPaths")::add);
     var capabilities = capabilities(container);
     for (var set : List.of("bounding", "effective", "permitted")) {
       process.getAsJsonObject("capabilities").add(set, OciJson.array(capabilities));

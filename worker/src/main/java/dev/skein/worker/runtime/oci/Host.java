@@ -17,6 +17,9 @@ final class Host {
   /// The daemon's bounding set.
   static final List<String> CAPABILITIES = capabilities();
 
+  /// They tell a container about the load that others cause (GHSA-6fw5-f8r9-fgfm).
+  static final List<String> THERMAL_COUNTERS = thermalCounters(Path.of("/sys/devices/system/cpu"));
+
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");
 
   private Host() {}
@@ -27,6 +30,16 @@ final class Host {
     return IntStream.range(0, all.size())
         .filter(bit -> ((bits >> bit) & 1) == 1)
         .mapToObj(all::get)
+        .toList();
+  }
+
+  /// The `thermal_throttle` directories of the processors that have one.
+  static List<String> thermalCounters(Path processors) {
+    return Stream.ofNullable(processors.toFile().list())
+        .flatMap(Arrays::stream)
+        .map(name -> processors.resolve(name, "thermal_throttle"))
+        .filter(Files::exists)
+        .map(Path::toString)
         .toList();
   }
 

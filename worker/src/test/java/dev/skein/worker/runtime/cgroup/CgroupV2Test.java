@@ -15,6 +15,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
 
 /// The version 2 hierarchy of this machine, pure or beside version 1. Run as root.
 @Tag("root")
@@ -108,6 +109,20 @@ class CgroupV2Test {
       containment.remove("task");
       containment.tidy();
     }
+  }
+
+  @Test
+  void swapIsLimitedOnlyWhereTheKernelOffersItsFile(@TempDir Path top) throws Exception {
+    var v1 = Containments.v1(List.of("c " + top + " cgroup memory,freezer"), "a").orElseThrow();
+    var v2 = Containments.v2(List.of("c " + top + " cgroup2 rw"), "b").orElseThrow();
+    Files.createFile(top.resolve("cgroup.controllers"));
+    assertThat(List.of(v1.limitsSwap(), v2.limitsSwap())).containsOnly(false);
+
+    Files.createFile(top.resolve("memory.memsw.limit_in_bytes"));
+    Files.createFile(top.resolve("skein/b/memory.swap.max"));
+    assertThat(List.of(v1.limitsSwap(), v2.limitsSwap())).containsOnly(true);
+    v1.tidy();
+    v2.tidy();
   }
 
   @Test

@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -67,6 +69,45 @@ class ContainerSettingsTest {
     assertThat(output(custom, "unshare true")).singleElement().asString().contains("No space left");
     assertThatThrownBy(() -> output("privileges {seccomp {mode: 'custom' profile: '[1'}}", "true"))
         .hasMessageContaining("not JSON in Docker's format");
+  }
+
+  @Test
+  void seccompForbidsSocketsForTheKernelsCryptographyAndForVirtualMachines() throws Exception {
+    var source =
+        Files.writeString(
+            lab.directory.resolve("socket.c"),
+            """
+            #include <errno.h>
+            #include <stdio.h>
+            #include <stdlib.h>
+            #include <sys/syscall.h>
+            #include <unistd.h>
+            int main(int count, char **families) {
+              for (int i = 1; i < count; i++) {
+                long fd = syscall(SYS_socket, atol(families[i]), 5, 0);
+                puts(fd < 0 && errno == EPERM ? "denied" : "allowed");
+              }
+            }
+            """);
+    var program = lab.directory.resolve("socket").toString();
+    var compiler = new ProcessBuilder("musl-gcc", "-static", "-o", program, source.toString());
+    assertThat(compiler.inheritIO().start().waitFor()).isZero();
+    var mount = "mounts {source: '%s' target: '/socket'}".formatted(program);
+
+    // The kernel ignores the upper half of a family's 64 bits.
+    assertThat(output(mount, "/socket 38 40 " + ((1L << 32) + 1)))
+        .containsExactly("denied", "denied", "denied");
+    assertThat(output(mount, "/socket 1 2 10 37 39 41 45")).hasSize(7).containsOnly("allowed");
+  }
+
+  @Test
+  void aMemoryLimitCoversSwapOnlyWhereTheKernelCountsIt() throws Exception {
+    var task = ContainerLab.task("swap", lab.image, "true").withLimits(new Limits(0, 16 << 20, 0));
+    var user = new ContainerUser(0, 0, Set.of());
+    assertThat(OciSpec.of(task, user, "/", true).toString())
+        .contains("\"memory\":{\"limit\":16777216,\"swap\":16777216}");
+    assertThat(OciSpec.of(task, user, "/", false).toString())
+        .contains("\"memory\":{\"limit\":16777216}");
   }
 
   @Test

@@ -29,18 +29,18 @@ public interface LocalNode {
   /// Checks this node and its swarm.
   NodeSupport support();
 
-  /// The way to this node's own services: its containers, images and volumes. Null outside a swarm.
+  /// The way to this node's own services: its containers, images and volumes. Null while they don't
+  /// run: outside a swarm, until their first use.
   default @Nullable Channel local() {
     return null;
   }
 
-  /// Like [#local], but refuses with 503 and advice outside a swarm.
+  /// Like [#local], but starts the services if it can, and refuses with 503 if it can't.
   default Channel requireLocal() {
     var local = local();
     if (local == null) {
       throw ApiException.unavailable(
-          "This node has containers, images and volumes only while it is part of a swarm. Use"
-              + " \"skein swarm init\" or \"skein swarm join\" and try again.");
+          "This node is joining or leaving a swarm, or shutting down. Try again in a moment.");
     }
     return local;
   }

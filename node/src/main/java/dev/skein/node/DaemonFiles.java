@@ -9,6 +9,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.KeyFile;
+import dev.skein.worker.StandaloneWorker;
 import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -82,13 +83,49 @@ final class DaemonFiles {
     return root.resolve("worker");
   }
 
+  private Path daemonId() {
+    return root.resolve("daemon-id");
+  }
+
+  /// Names this daemon's namespace in containerd, its cgroups and its networks: the node's id,
+  /// unless the node brought images or containers into the swarm.
+  String daemonId(NodeRecord record) throws IOException {
+    return keptDaemonId().orElse(record.getNodeId());
+  }
+
+  /// The daemon's id, if it outlives the membership. The worker's directory then does too.
+  Optional<String> keptDaemonId() throws IOException {
+    if (!Files.exists(daemonId())) {
+      return Optional.empty();
+    }
+    var id = new String(Files.readAllBytes(daemonId()), StandardCharsets.UTF_8).strip();
+    if (!id.matches("[0-9a-z]{1,64}")) {
+      throw new IOException(
+          daemonId()
+              + " is damaged: it must hold the ID of this daemon's namespace skein-ID in"
+              + " containerd");
+    }
+    return Optional.of(id);
+  }
+
+  void keepDaemonId(String id) throws IOException {
+    DurableFile.write(daemonId(), (id + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  /// Deletes the id with the worker's directory. No worker may use it.
+  void dropDaemonId() throws IOException {
+    FileTree.delete(worker());
+    Files.deleteIfExists(daemonId());
+    DurableFile.syncDirectory(root);
+  }
+
   /// This node's membership; empty outside a swarm.
   ///
   /// @throws IOException if the record is damaged, from a newer program, or missing beside a node's
   ///     state
   Optional<NodeRecord> readRecord() throws IOException {
     if (!Files.exists(record())) {
-      if (StoredState.hasState(raft()) || Files.exists(worker())) {
+      if (StoredState.hasState(raft()) || hasMembersWorker()) {
         throw new IOException(record() + " is missing, although a node's state is beside it");
       }
       return Optional.empty();
@@ -117,6 +154,12 @@ final class DaemonFiles {
     }
   }
 
+  private boolean hasMembersWorker() {
+    return Files.exists(daemonId())
+        ? StandaloneWorker.hasMembership(worker())
+        : Files.exists(worker());
+  }
+
   void writeRecord(NodeRecord record) throws IOException {
     var text = TextFormat.printer().printToString(record.toBuilder().setFormat(FORMAT).build());
     DurableFile.write(record(), text.getBytes(StandardCharsets.UTF_8));
@@ -139,7 +182,11 @@ final class DaemonFiles {
       writeRecord(readRecord().orElseThrow().toBuilder().setIncomplete(true).build());
     }
     identityStore.delete();
-    FileTree.delete(worker());
+    if (Files.exists(daemonId())) {
+      StandaloneWorker.forgetMembership(worker());
+    } else {
+      FileTree.delete(worker());
+    }
     forgetRaft();
     Files.deleteIfExists(record());
     DurableFile.syncDirectory(root);

@@ -5,6 +5,7 @@ import dev.skein.overlay.EarlyNames;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.NodeDescriber;
+import dev.skein.worker.StandaloneWorker;
 import dev.skein.worker.WorkerConfig;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
@@ -61,34 +62,44 @@ final class LocalWorkers {
   /// Creates a worker, not yet started, that takes over the tasks running here.
   WorkerNode create(NodeRecord record, ManagerConnector managers, AgentListener listener)
       throws IOException {
-    // A node that listens only on a loopback address leaves the machine's other addresses to
-    // others.
-    var worker =
-        new WorkerNode(
-            new WorkerConfig(
-                record.getNodeId(),
-                record.getNodeId(),
-                InetAddress.getByName(record.getAdvertiseHost()),
-                InetAddress.getByName(
-                    record.getDataPathAddr().isEmpty()
-                        ? record.getAdvertiseHost()
-                        : record.getDataPathAddr()),
-                !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),
-                openFiles.mesh(),
-                files.worker(),
-                record.getManagersList(),
-                options.hostname(),
-                version,
-                options.labels(),
-                options.genericResources(),
-                options.programs(),
-                new DockerSocket(options.dockerSocket(), socket),
-                SystemClock.STEADY,
-                SystemClock.NANOS,
-                new SecureRandom()),
-            managers,
-            listener);
+    var worker = new WorkerNode(config(record, files.daemonId(record)), managers, listener);
     names.close();
     return worker;
+  }
+
+  /// Starts the worker of a node outside a swarm.
+  StandaloneWorker startAlone(String daemonId) throws IOException {
+    var alone =
+        NodeRecord.newBuilder()
+            .setNodeId(daemonId)
+            .setAdvertiseHost("127.0.0.1")
+            .setListenAddr("0.0.0.0");
+    return new StandaloneWorker(config(alone.build(), daemonId));
+  }
+
+  private WorkerConfig config(NodeRecord record, String daemonId) throws IOException {
+    return new WorkerConfig(
+        record.getNodeId(),
+        daemonId,
+        InetAddress.getByName(record.getAdvertiseHost()),
+        InetAddress.getByName(
+            record.getDataPathAddr().isEmpty()
+                ? record.getAdvertiseHost()
+                : record.getDataPathAddr()),
+        // A node that listens only on a loopback address leaves the machine's other addresses to
+        // others.
+        !InetAddress.getByName(record.getListenAddr()).isLoopbackAddress(),
+        openFiles.mesh(),
+        files.worker(),
+        record.getManagersList(),
+        options.hostname(),
+        version,
+        options.labels(),
+        options.genericResources(),
+        options.programs(),
+        new DockerSocket(options.dockerSocket(), socket),
+        SystemClock.STEADY,
+        SystemClock.NANOS,
+        new SecureRandom());
   }
 }

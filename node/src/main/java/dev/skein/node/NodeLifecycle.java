@@ -63,6 +63,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private final SecureRandom random;
   private final Runnable die;
   private final NodeMonitor monitor;
+  private final Standalone standalone;
   private final ExecutorService thread =
       Executors.newSingleThreadExecutor(
           Thread.ofPlatform().daemon().name("node-lifecycle").factory());
@@ -90,6 +91,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     this.audit = audit;
     this.random = random;
     this.die = die;
+    standalone = new Standalone(files, workers, random);
     monitor = new NodeMonitor(this, audit, options, version);
   }
 
@@ -105,12 +107,14 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     try {
       record = files.readRecord().orElse(null);
       if (record != null && !record.getIncomplete()) {
-        workers.names().serve(record.getNodeId());
+        workers.names().serve(files.daemonId(record));
       }
       if (record == null) {
         files.forget();
+        standalone.resume();
       } else if (record.getIncomplete()) {
         leaver().finish(record);
+        standalone.resume();
       } else if (files.identityStore().isLocked()) {
         state = LocalNodeState.LOCAL_NODE_STATE_LOCKED;
         LOG.warn("this manager is locked: run \"skein swarm unlock\"");
@@ -209,7 +213,29 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   @Override
   public @Nullable Channel local() {
     var present = member;
-    return present == null ? null : present.local();
+    return present == null ? standalone.local() : present.local();
+  }
+
+  @Override
+  public Channel requireLocal() {
+    if (local() == null) {
+      try {
+        onThread(this::startAlone);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+    return LocalNode.super.requireLocal();
+  }
+
+  private String startAlone() throws IOException {
+    if (isLocked()) {
+      throw new ApiException(503, LOCKED);
+    }
+    if (member == null && !Files.exists(files.record())) {
+      standalone.start();
+    }
+    return "";
   }
 
   /// Null outside a swarm, and while locked.
@@ -323,13 +349,14 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
           if (isLocked()) {
             leaver().leaveLocked(force);
             deactivate();
-            return "";
+          } else {
+            var leaving = member;
+            if (leaving == null) {
+              throw new ApiException(503, "This node is not part of a swarm");
+            }
+            leaver().leave(leaving, force, this::deactivate);
           }
-          var leaving = member;
-          if (leaving == null) {
-            throw new ApiException(503, "This node is not part of a swarm");
-          }
-          leaver().leave(leaving, force, this::deactivate);
+          standalone.resume();
           return "";
         });
   }
@@ -441,11 +468,13 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   /// member is kept: its manager would hold the ports that the next attempt needs.
   private void activateNew(Member made, Runnable withdraw) throws IOException {
     try {
+      standalone.handOver();
       activate(made);
     } catch (IOException | RuntimeException e) {
       withdraw.run();
       made.close();
       files.forget();
+      standalone.resume();
       throw e;
     }
   }
@@ -504,5 +533,6 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       Thread.currentThread().interrupt();
     }
     deactivate();
+    standalone.stop();
   }
 }

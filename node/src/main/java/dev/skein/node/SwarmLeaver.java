@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.api.ApiException;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.NodeRecord;
+import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
 import java.util.function.BiFunction;
 import org.slf4j.Logger;
@@ -35,7 +36,7 @@ final class SwarmLeaver {
     leaving.giveUp();
     leaving.leave();
     stop.run();
-    clearUp(leaving.record().getNodeId());
+    clearUp(leaving.record());
   }
 
   /// Leaves without the unlock key, and so without telling the other managers.
@@ -83,20 +84,28 @@ final class SwarmLeaver {
         }
       }
     }
-    clearUp(record.getNodeId());
+    clearUp(record);
   }
 
-  private void clearUp(String id) throws IOException {
+  private void clearUp(NodeRecord record) throws IOException {
+    var id = files.daemonId(record);
+    var keeps = StandaloneWorker.hasContent(files.worker());
+    if (keeps) {
+      // The standalone worker takes them over, and removes what is left of the tasks.
+      files.keepDaemonId(id);
+    }
     try {
-      // Nobody could find them later: this node gives up its id.
-      TaskLeftovers.remove(files.root());
+      if (keeps) {
+        TaskLeftovers.removeSecrets(record);
+      } else {
+        // Nobody could find them later: this node gives up its id.
+        TaskLeftovers.remove(files.root());
+      }
     } catch (IOException e) {
-      LOG.warn(
-          "something is left of the tasks of node {}; containers are in containerd's namespace"
-              + " skein-{}",
-          id,
-          id,
-          e);
+      LOG.warn("something is left of the tasks of node {}", record.getNodeId(), e);
+    }
+    if (!keeps) {
+      files.dropDaemonId();
     }
     files.forget();
   }

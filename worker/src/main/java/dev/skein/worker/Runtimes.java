@@ -13,9 +13,13 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The daemon's task runtimes: processes and containers. Thread-safe.
 public final class Runtimes implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Runtimes.class);
 
   private final ProcessRuntime processes;
   private final ContainerRuntime containers;
@@ -71,6 +75,20 @@ public final class Runtimes implements AutoCloseable {
 
   ProcessRuntime processes() {
     return processes;
+  }
+
+  /// Adopts the one-off containers, and removes the tasks of a swarm that the node has left. A
+  /// task that can't be removed now is tried again by the next worker.
+  void adoptWithoutTasks() throws IOException {
+    for (var runtime : all()) {
+      for (var task : runtime.adopt().keySet()) {
+        try {
+          runtime.remove(task);
+        } catch (IOException e) {
+          LOG.warn("cannot remove task {} of the former swarm: {}", task, e.getMessage());
+        }
+      }
+    }
   }
 
   /// Ends and removes all tasks of a daemon that is gone for good, and everything else it left on

@@ -55,9 +55,14 @@ public record Underlay(
     return of(nodeId, InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress(), false);
   }
 
+  /// This place for a node whose directory keeps the name that it had before the node joined.
+  public Underlay withNodeId(String id) {
+    return new Underlay(host, directory, id, address, dataAddress, everyAddress, resolverFile);
+  }
+
   /// Tells this node's things in the host's namespace from those of other nodes that share it.
   String tag() {
-    return CommandWords.digest(nodeId);
+    return CommandWords.digest(String.valueOf(directory.getFileName()));
   }
 
   /// Whether a link has the data address; behind NAT none has.

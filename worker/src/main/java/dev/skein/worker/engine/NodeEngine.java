@@ -63,4 +63,9 @@ public final class NodeEngine {
     agent.onHealth(containers::healthChanged);
     containers.adopt();
   }
+
+  /// Begins to serve outside a swarm. Call it in place of [#attach].
+  public void serveAlone() {
+    containers.adopt();
+  }
 }

@@ -1,0 +1,114 @@
+package dev.skein.worker;
+
+import dev.skein.model.RegistryAuths;
+import dev.skein.overlay.HostTaskNetwork;
+import dev.skein.overlay.NodeNetworks;
+import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.worker.disk.FileTree;
+import dev.skein.worker.engine.ContainerNetworks;
+import dev.skein.worker.engine.NodeEngine;
+import dev.skein.worker.local.JoinedNetworksService;
+import dev.skein.worker.local.LocalServer;
+import dev.skein.worker.local.NetworkDoctorService;
+import dev.skein.worker.runtime.container.ImageDemand;
+import dev.skein.worker.runtime.container.ImageService;
+import dev.skein.worker.volume.VolumeService;
+import io.grpc.Channel;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Serves the images, volumes and one-off containers of a node outside a swarm: a [WorkerNode]
+/// without agent and mesh. Each takes over what the other has left in the same directory, as after
+/// a restart. Thread-safe.
+public final class StandaloneWorker implements AutoCloseable {
+  private static final String JOURNAL = "journal";
+  private static final String ONE_OFFS = "one-off";
+
+  private final Runtimes runtimes;
+  private final NodeNetworks networks;
+  private final LocalServer local;
+
+  /// Takes over the one-off containers, removes the tasks of a former swarm, and starts to serve.
+  public StandaloneWorker(WorkerConfig config) throws IOException {
+    networks =
+        new NodeNetworks(
+            Underlay.of(
+                config.daemonId(), config.address(), config.dataAddress(), config.everyAddress()),
+            "",
+            new HostTaskNetwork(
+                config.address(), config.everyAddress(), config.random(), _ -> false),
+            config.nanoTime());
+    runtimes =
+        Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
+    try {
+      var engine =
+          new NodeEngine(
+              config.directory().resolve(ONE_OFFS),
+              runtimes.containers(),
+              runtimes.processes(),
+              new ContainerNetworks(networks, () -> {}),
+              config.dockerSocket(),
+              config.clock());
+      networks.update(NetworkUpdate.newBuilder().setComplete(true).build(), () -> {});
+      engine.load();
+      runtimes.adoptWithoutTasks();
+      networks.start();
+      engine.serveAlone();
+      var services = new ArrayList<>(engine.services());
+      services.add(new ImageService(runtimes.containers(), new NoServices(), config.clock()));
+      services.add(new VolumeService(runtimes.volumes()));
+      services.add(new JoinedNetworksService(networks));
+      services.add(new NetworkDoctorService(networks));
+      local = new LocalServer(services);
+    } catch (IOException | RuntimeException e) {
+      runtimes.close();
+      throw e;
+    }
+  }
+
+  /// Whether a worker's directory has ever had images, one-off containers or local networks.
+  public static boolean hasContent(Path directory) {
+    return Files.exists(directory.resolve("container").resolve("socket"))
+        || Files.exists(directory.resolve(ONE_OFFS));
+  }
+
+  /// Whether a worker's directory holds what a member knows of its swarm.
+  public static boolean hasMembership(Path directory) {
+    return Files.exists(directory.resolve(JOURNAL));
+  }
+
+  /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
+  public static void forgetMembership(Path directory) throws IOException {
+    FileTree.delete(directory.resolve(JOURNAL));
+  }
+
+  /// The way to this node's own services.
+  public Channel local() {
+    return local.channel();
+  }
+
+  /// Containers keep running.
+  @Override
+  public void close() {
+    local.close();
+    networks.close();
+    runtimes.close();
+  }
+
+  private static final class NoServices implements ImageDemand {
+    @Override
+    public RegistryAuth login(String taskId) {
+      return RegistryAuths.NONE;
+    }
+
+    @Override
+    public List<String> named(List<String> images) {
+      return List.of();
+    }
+  }
+}

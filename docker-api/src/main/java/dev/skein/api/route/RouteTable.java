@@ -31,32 +31,34 @@ public final class RouteTable {
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
     var audit = new AuditRoutes(node, monitor, clock);
-    return Stream.of(
-            new SystemRoutes(config, client, node, inventory, host, clock).routes(),
-            new SwarmRoutes(client, node).routes(),
-            new BackupRoutes(client, node, clock).routes(),
-            new NodeRoutes(client, node).routes(),
-            new NetworkRoutes(client, node, clock).routes(),
-            new ServiceRoutes(client, new ServiceNames(random)).routes(),
-            new UpgradeRoutes(client).routes(),
-            new TaskRoutes(client).routes(),
-            new SupportRoutes(node).routes(),
-            new ImageRoutes(node).routes(),
-            new RegistryRoutes(node).routes(),
-            new ConfigRoutes(client, Kinds.CONFIG).routes(),
-            new ConfigRoutes(client, Kinds.SECRET).routes(),
-            new ContainerRoutes(containers, node, host, new ServiceNames(random), clock).routes(),
-            inventory.routes(),
-            new ExecRoutes(containers, node, client, control).routes(),
-            new EventRoutes(client, node, clock).routes(),
-            new StatsRoutes(client).routes(),
-            new VolumeRoutes(node).routes(),
-            MonitorRoutes.of(monitor),
-            audit.routes(),
-            new RearrangeRoutes(client).routes(),
-            new SkeinRoutes(config, client, node, host, clock).routes())
-        .flatMap(List::stream)
-        .map(audit::audited)
-        .toList();
+    var served =
+        Stream.of(
+                new SystemRoutes(config, client, node, inventory, host, clock).routes(),
+                new SwarmRoutes(client, node).routes(),
+                new BackupRoutes(client, node, clock).routes(),
+                new NodeRoutes(client, node).routes(),
+                new NetworkRoutes(client, node, clock).routes(),
+                new ServiceRoutes(client, new ServiceNames(random)).routes(),
+                new UpgradeRoutes(client).routes(),
+                new TaskRoutes(client).routes(),
+                new SupportRoutes(node).routes(),
+                new ImageRoutes(node).routes(),
+                new RegistryRoutes(node).routes(),
+                new ConfigRoutes(client, Kinds.CONFIG).routes(),
+                new ConfigRoutes(client, Kinds.SECRET).routes(),
+                new ContainerRoutes(containers, node, host, new ServiceNames(random), clock)
+                    .routes(),
+                inventory.routes(),
+                new ExecRoutes(containers, node, client, control).routes(),
+                new EventRoutes(client, node, clock).routes(),
+                new StatsRoutes(client).routes(),
+                new VolumeRoutes(node).routes(),
+                MonitorRoutes.of(monitor),
+                audit.routes(),
+                new RearrangeRoutes(client).routes(),
+                new SkeinRoutes(config, client, node, host, clock).routes())
+            .flatMap(List::stream)
+            .map(audit::audited);
+    return Stream.concat(served, UnsupportedRoutes.routes().stream()).toList();
   }
 }

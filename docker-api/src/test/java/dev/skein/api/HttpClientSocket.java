@@ -157,4 +157,9 @@ final class HttpClientSocket implements AutoCloseable {
   public void close() throws IOException {
     connection.close();
   }
+
+  /// Closes the sending side of a unix socket.
+  void endInput() throws IOException {
+    ((SocketChannel) connection).shutdownOutput();
+  }
 }

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// What no well-behaved client sends, and what happens to it.
@@ -312,6 +313,45 @@ class HttpServerTest {
       } catch (IOException e) {
         Thread.onSpinWait();
       }
+    }
+  }
+
+  @Test
+  void aClientThatSendsNoMoreGetsAllItsAnswers() throws Exception {
+    try (var client = api.connect()) {
+      client.send("GET /nodes/a HTTP/1.1\r\n\r\nGET /nodes HTTP/1.1\r\n\r\n");
+      client.endInput();
+      assertThat(client.read().message()).isEqualTo("node a not found");
+      assertThat(client.read().body()).contains(FakeNode.ID);
+      assertThat(client.isClosed()).isTrue();
+    }
+  }
+
+  @Test
+  void aClientThatSendsNoMoreAndLeavesLaterCancelsItsCall() throws Exception {
+    api.control.silent = true;
+    try (var client = api.connect()) {
+      client.sendRequest("GET", "/nodes/x", "");
+      client.endInput();
+      assertThat(api.control.getArrived.get(60, TimeUnit.SECONDS)).isTrue();
+    }
+    assertThat(api.control.getCancelled.get(30, TimeUnit.SECONDS)).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "POST, /v1.47/session, 501, BuildKit is not supported",
+    "POST, /containers/a/checkpoints, 501, checkpointing a container is not supported",
+    "POST, /plugins/vieux/sshfs/enable, 501, using plugins is not supported",
+    "GET, /plugins/a/json, 404, plugin a not found",
+    "GET, /nonsense, 404, page not found",
+  })
+  void aRouteOfDockersThatIsMissingSaysSo(String method, String uri, int status, String message)
+      throws Exception {
+    try (var client = api.connect()) {
+      var answer = client.request(method, uri, "");
+      assertThat(answer.status()).isEqualTo(status);
+      assertThat(answer.message()).startsWith(message);
     }
   }
 

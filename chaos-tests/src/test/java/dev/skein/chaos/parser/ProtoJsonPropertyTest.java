@@ -50,6 +50,7 @@ class ProtoJsonPropertyTest extends ParserProperties {
             "/",
             ApiVersion.MAX,
             false,
+            "",
             Map.of(),
             Map.of(),
             "",

@@ -45,7 +45,7 @@ final class Exchange implements Runnable {
   private final String uri;
   private final HttpMethod method;
   private final HttpVersion version;
-  private final boolean isOwnClient;
+  private final String userAgent;
   private final String registryAuth;
   private final ByteString body;
   private final boolean keepAlive;
@@ -63,7 +63,7 @@ final class Exchange implements Runnable {
     this.uri = head.uri();
     this.method = head.method();
     this.version = head.protocolVersion();
-    this.isOwnClient = head.headers().get(USER_AGENT, "").startsWith("skein");
+    this.userAgent = head.headers().get(USER_AGENT, "");
     this.registryAuth = head.headers().get("X-Registry-Auth", "");
     this.asksUpgrade = head.headers().contains(UPGRADE);
     this.keepAlive = HttpUtil.isKeepAlive(head);
@@ -106,7 +106,7 @@ final class Exchange implements Runnable {
   private Response answer() {
     try {
       return context.call(
-          () -> server.router().route(method.name(), uri, isOwnClient, registryAuth, body));
+          () -> server.router().route(method.name(), uri, userAgent, registryAuth, body));
     } catch (Exception e) {
       var change = !method.equals(HttpMethod.GET) && !method.equals(HttpMethod.HEAD);
       return Failures.answer(e, change);
@@ -209,7 +209,7 @@ final class Exchange implements Runnable {
     try (var raw = RawConnection.after(head, channel)) {
       context.call(
           () -> {
-            upgraded.dialogue().hold(raw, bytes -> writeInTurn(Unpooled.wrappedBuffer(bytes)));
+            upgraded.dialogue().hold(raw, bytes -> writeRaw(raw, bytes));
             return null;
           });
     } catch (Exception e) {
@@ -217,6 +217,11 @@ final class Exchange implements Runnable {
         LOG.warn("the upgraded connection {} broke off: {}", uri, e.toString());
       }
     }
+  }
+
+  private void writeRaw(RawConnection raw, byte[] bytes) throws IOException, InterruptedException {
+    raw.awaitHeadRead();
+    writeInTurn(Unpooled.wrappedBuffer(bytes));
   }
 
   private void write(byte[] bytes) throws IOException, InterruptedException {

@@ -13,6 +13,8 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.unix.DomainSocketChannel;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
@@ -36,8 +38,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// One client's connection: assembles requests and has them answered in order, one at a time. It
-/// keeps reading meanwhile, to notice when the client goes. A client that closes its sending side
-/// counts as gone, as in Go's server. Owned by the connection's event loop.
+/// keeps reading meanwhile, to notice when the client goes. A client that closes only its sending
+/// side still gets its answers. Owned by the connection's event loop.
 final class HttpConnection extends ChannelInboundHandlerAdapter {
   /// Fired through the pipeline once an answer is written.
   static final Object ANSWERED = new Object();
@@ -51,6 +53,12 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   /// connection before the client reads the reason.
   private static final long LINGER_MS = 1_000;
 
+  /// How often a client that sends no more is checked for having gone.
+  private static final long PROBE_SECONDS = 1;
+
+  /// TCP does not tell a client that sends no more from one that has gone. Both get this long.
+  private static final long HALF_CLOSED_TCP_SECONDS = 10;
+
   private final HttpServer server;
   private final RequestDeadline deadline;
   private final Deque<HttpObject> backlog = new ArrayDeque<>();
@@ -59,6 +67,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   private @Nullable HttpRequest head;
   private @Nullable Exchange exchange;
   private boolean refused;
+  private boolean inputEnded;
 
   HttpConnection(HttpServer server, RequestDeadline deadline) {
     this.server = server;
@@ -184,6 +193,9 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ANSWERED) {
       answered(ctx);
+    } else if (event instanceof ChannelInputShutdownEvent) {
+      inputEnded = true;
+      awaitDeparture(ctx);
     } else if (event == RequestDeadline.Expired.IDLE) {
       var _ = ctx.close();
     } else if (event == RequestDeadline.Expired.INCOMPLETE_REQUEST) {
@@ -196,6 +208,26 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
+  /// Closes the connection of a client that sends no more, once it waits for no answer.
+  private void awaitDeparture(ChannelHandlerContext ctx) {
+    if (exchange == null
+        || (ctx.channel() instanceof DomainSocketChannel unix && UnixPeer.isGone(unix))) {
+      var _ = ctx.close();
+    } else if (ctx.channel() instanceof DomainSocketChannel) {
+      var _ = ctx.executor().schedule(() -> awaitDeparture(ctx), PROBE_SECONDS, TimeUnit.SECONDS);
+    } else {
+      var _ =
+          ctx.executor()
+              .schedule(() -> closeUnlessUpgraded(ctx), HALF_CLOSED_TCP_SECONDS, TimeUnit.SECONDS);
+    }
+  }
+
+  private static void closeUnlessUpgraded(ChannelHandlerContext ctx) {
+    if (ctx.pipeline().get(RawConnection.class) == null) {
+      var _ = ctx.close();
+    }
+  }
+
   private void answered(ChannelHandlerContext ctx) {
     exchange = null;
     releaseBody();
@@ -204,6 +236,10 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       if (exchange != null) {
         return;
       }
+    }
+    if (inputEnded) {
+      var _ = ctx.close();
+      return;
     }
     deadline.awaitRequest(ctx.pipeline().context(deadline), head != null);
     ctx.channel().config().setAutoRead(true);

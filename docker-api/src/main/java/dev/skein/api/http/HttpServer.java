@@ -9,6 +9,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -174,6 +175,7 @@ public final class HttpServer implements AutoCloseable {
     connectionCount.incrementAndGet();
     connection.closeFuture().addListener(ignored -> connectionCount.decrementAndGet());
     connections.add(connection);
+    connection.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     var deadline = new RequestDeadline(limits);
     var pipeline = connection.pipeline();
     if (tls != null) {

@@ -5,7 +5,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
@@ -14,6 +13,7 @@ import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /// A connection that speaks HTTP no more. It is read only a little ahead, and the client may close
 /// its sending side and go on receiving. One thread reads.
@@ -25,7 +25,13 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
   /// Large parts save round trips to a command on another node.
   private static final int READ_AHEAD_BYTES = 256 << 10;
 
+  /// A client gets five seconds to read the head.
+  private static final int HEAD_CHECKS_MAX = 2_500;
+
+  private static final long HEAD_CHECK_NANOS = 2_000_000;
+
   private final Channel channel;
+  private volatile boolean headRead;
 
   // Guarded by this.
   private ByteString received = ByteString.EMPTY;
@@ -44,12 +50,27 @@ final class RawConnection extends SimpleChannelInboundHandler<ByteBuf>
   }
 
   private void takeOver(HttpResponse head) {
-    channel.config().setAutoRead(false).setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+    channel.config().setAutoRead(false);
     var _ = channel.writeAndFlush(head);
     if (channel.isActive()) {
       channel.pipeline().replace(HttpServerCodec.class, "raw", this);
-    } else {
+    }
+    if (!channel.isActive() || ((DuplexChannel) channel).isInputShutdown()) {
       endInput();
+    }
+  }
+
+  /// Waits until the client has read the head; call it before each write. Docker's Python library
+  /// reads the head through a buffer, and drops whatever has arrived with it. TLS needs no wait,
+  /// because one read returns at most one record.
+  void awaitHeadRead() {
+    for (var left = HEAD_CHECKS_MAX; !headRead; left--) {
+      var unread = channel.eventLoop().submit(() -> UnixPeer.hasUnread(channel));
+      if (left > 0 && unread.syncUninterruptibly().getNow()) {
+        LockSupport.parkNanos(HEAD_CHECK_NANOS);
+      } else {
+        headRead = true;
+      }
     }
   }
 

@@ -33,6 +33,7 @@ public record Request(
     String path,
     ApiVersion version,
     boolean isDockers,
+    String userAgent,
     Map<String, String> parameters,
     Map<String, List<String>> query,
     String registryAuth,

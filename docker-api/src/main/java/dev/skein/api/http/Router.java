@@ -25,11 +25,11 @@ public final class Router {
   /// Answers a request.
   ///
   /// @param uri from the request line
-  /// @param isOwnClient whether the client identifies itself as Skein's
+  /// @param userAgent the header's value, or ""
   /// @throws dev.skein.api.ApiException 404 without a matching route, 400 for a malformed URI or an
   ///     unsupported version
   public Response route(
-      String method, String uri, boolean isOwnClient, String registryAuth, ByteString body)
+      String method, String uri, String userAgent, String registryAuth, ByteString body)
       throws Exception {
     var question = uri.indexOf('?');
     var fullPath = question < 0 ? uri : uri.substring(0, question);
@@ -42,7 +42,8 @@ public final class Router {
     }
     var lookedFor = method.equals("HEAD") ? "GET" : method;
     var segments = List.of(path.substring(path.startsWith("/") ? 1 : 0).split("/", -1));
-    var isDockers = !path.startsWith("/skein/") && (versioned.matches() || !isOwnClient);
+    var isDockers =
+        !path.startsWith("/skein/") && (versioned.matches() || !userAgent.startsWith("skein"));
     for (var route : routes) {
       if (!route.method().equals(lookedFor)) {
         continue;
@@ -53,7 +54,15 @@ public final class Router {
             .handler()
             .handle(
                 new Request(
-                    method, path, version, isDockers, parameters, query(uri), registryAuth, body));
+                    method,
+                    path,
+                    version,
+                    isDockers,
+                    userAgent,
+                    parameters,
+                    query(uri),
+                    registryAuth,
+                    body));
       }
     }
     throw notFound("page not found");

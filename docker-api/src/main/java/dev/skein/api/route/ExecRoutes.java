@@ -132,7 +132,7 @@ final class ExecRoutes {
     return exec.start(request.version());
   }
 
-  private Response resize(Request request) throws StatusException {
+  private Response resize(Request request) throws StatusException, InterruptedException {
     find(request).resize(size(request));
     return new Response.Empty(200);
   }

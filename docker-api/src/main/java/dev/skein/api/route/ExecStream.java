@@ -15,6 +15,7 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
 import java.io.IOException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -36,10 +37,14 @@ final class ExecStream {
   /// A command that writes more for a client that has gone is killed, as `yes | head` would be.
   private static final int DROPPED_BYTES_MAX = 4 << 20;
 
+  /// How long a resize waits for a command that is being started.
+  private static final int LAUNCH_SECONDS = 10;
+
   private final ExecBlockingV2Stub stub;
   private final ExecRun run;
   private final boolean relayed;
   private final AtomicBoolean begun = new AtomicBoolean();
+  private final CountDownLatch launched = new CountDownLatch(1);
   private volatile @Nullable Integer exitCode;
 
   /// @param relayed whether it goes through the leader; then a terminal's output has frames too
@@ -62,12 +67,16 @@ final class ExecStream {
     return exitCode;
   }
 
-  void resize(TerminalSize size) throws StatusException {
+  void resize(TerminalSize size) throws StatusException, InterruptedException {
+    if (begun.get()) {
+      var _ = launched.await(LAUNCH_SECONDS, TimeUnit.SECONDS);
+    }
     stub.send(ExecInput.newBuilder().setId(run.getId()).setSize(size).build());
   }
 
   /// Starts it and drops its output.
   void startDetached() throws Exception {
+    claim();
     var call = begin();
     Thread.ofVirtual().name("api-exec").start(() -> carry(call, () -> ByteString.EMPTY, _ -> {}));
   }
@@ -75,18 +84,29 @@ final class ExecStream {
   /// Starts it. Failures go into the stream, because Docker's client shows no others.
   Response start(ApiVersion version) throws Exception {
     var type = LogStream.contentType(version, isFramed());
+    claim();
+    // A client starts its container once it has the head, so an attach begins before. A command
+    // starts after the head, as in Docker: that keeps head and output apart behind a proxy too.
+    return new Response.Upgraded(
+        type, endsWithClient() ? dialogue() : (source, sink) -> dialogue().hold(source, sink));
+  }
+
+  private Response.Dialogue dialogue() throws Exception {
     try {
       var call = begin();
-      return new Response.Upgraded(type, (source, sink) -> carry(call, source, sink));
+      return (source, sink) -> carry(call, source, sink);
     } catch (StatusException e) {
-      return new Response.Upgraded(type, (_, sink) -> sink.write(failure(e)));
+      return (_, sink) -> sink.write(failure(e));
+    }
+  }
+
+  private void claim() {
+    if (begun.getAndSet(true)) {
+      throw new ApiException(409, "exec " + run.getId() + " was started already");
     }
   }
 
   private BlockingClientCall<?, ExecOutput> begin() throws Exception {
-    if (begun.getAndSet(true)) {
-      throw new ApiException(409, "exec " + run.getId() + " was started already");
-    }
     // The command may outlive the request.
     var call = Context.ROOT.call(() -> stub.run(run));
     try {
@@ -99,6 +119,8 @@ final class ExecStream {
     } catch (StatusException e) {
       exitCode = e.getStatus().getCode() == Status.Code.UNKNOWN ? UNKNOWN : NOT_STARTED;
       throw e;
+    } finally {
+      launched.countDown();
     }
   }
 

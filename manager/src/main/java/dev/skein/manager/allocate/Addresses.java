@@ -1,6 +1,6 @@
 package dev.skein.manager.allocate;
 
-import dev.skein.manager.network.Subnet;
+import dev.skein.model.Subnet;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;

@@ -7,13 +7,13 @@ import static dev.skein.manager.control.Rejection.precondition;
 
 import dev.skein.manager.control.Admission.Admitted;
 import dev.skein.manager.network.NetworkCatalog;
-import dev.skein.manager.network.Subnet;
 import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.NodeNames;
 import dev.skein.model.Cidr;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Subnet;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;

@@ -1,7 +1,5 @@
-package dev.skein.manager.network;
+package dev.skein.model;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.IpamConfig;
 import java.math.BigInteger;
 import java.net.InetAddress;

@@ -1,10 +1,8 @@
 package dev.skein.worker.agent;
 
-import dev.skein.model.Times;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogReader;
-import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Consumer;
@@ -60,16 +58,6 @@ final class TaskLines {
   }
 
   private LogLine line(LogEntry entry, boolean partial) {
-    return LogLine.newBuilder()
-        .setTaskId(taskId)
-        .setNodeId(nodeId)
-        .setTimestamp(Times.timestamp(entry.at()))
-        .setStream(
-            entry.stream() == LogStream.STDOUT
-                ? dev.skein.proto.v1.LogStream.LOG_STREAM_STDOUT
-                : dev.skein.proto.v1.LogStream.LOG_STREAM_STDERR)
-        .setLine(entry.bytes())
-        .setPartial(partial)
-        .build();
+    return entry.toLine().setTaskId(taskId).setNodeId(nodeId).setPartial(partial).build();
   }
 }

@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime.log;
 
 import com.google.protobuf.ByteString;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.LogLine;
 import java.time.Instant;
 
 /// One line of a task's output, or a part of it.
@@ -10,7 +12,8 @@ import java.time.Instant;
 /// @param bytes the line without the newline
 /// @param partial whether the reader's next entry continues the line, because it is longer than
 ///     [#PART_BYTES_MAX]
-public record LogEntry(LogStream stream, Instant at, ByteString bytes, boolean partial) {
+/// @param end the offset in the stream at which a later reader continues after this entry
+public record LogEntry(LogStream stream, Instant at, ByteString bytes, boolean partial, long end) {
 
   /// Longer lines come in parts.
   public static final int PART_BYTES_MAX = 16 * 1024;
@@ -22,5 +25,14 @@ public record LogEntry(LogStream stream, Instant at, ByteString bytes, boolean p
   /// The bytes as text; invalid UTF-8 becomes U+FFFD.
   public String line() {
     return bytes.toStringUtf8();
+  }
+
+  /// The entry as it is sent to clients.
+  public LogLine.Builder toLine() {
+    return LogLine.newBuilder()
+        .setTimestamp(Times.timestamp(at))
+        .setStream(stream.proto())
+        .setLine(bytes)
+        .setPartial(partial);
   }
 }

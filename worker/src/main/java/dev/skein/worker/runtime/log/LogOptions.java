@@ -3,6 +3,7 @@ package dev.skein.worker.runtime.log;
 import dev.skein.model.Times;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -13,20 +14,25 @@ import org.jspecify.annotations.Nullable;
 /// @param since the earliest time, or null
 /// @param until the latest time, or null
 /// @param streams the streams to read
+/// @param offsets where an earlier reader has stopped; replaces the tail
+/// @param unfinishedLines whether a follower gets a line without its end after a short wait
 public record LogOptions(
     boolean follow,
     int tail,
     @Nullable Instant since,
     @Nullable Instant until,
-    Set<LogStream> streams) {
+    Set<LogStream> streams,
+    Map<LogStream, Long> offsets,
+    boolean unfinishedLines) {
 
   /// All existing lines.
   public static final LogOptions ALL =
-      new LogOptions(false, -1, null, null, Set.of(LogStream.values()));
+      new LogOptions(false, -1, null, null, Set.of(LogStream.values()), Map.of(), false);
 
-  /// Copies the set. Throws [IllegalArgumentException] for a tail below -1 or no stream.
+  /// Copies the collections. Throws [IllegalArgumentException] for a tail below -1 or no stream.
   public LogOptions {
     streams = Set.copyOf(streams);
+    offsets = Map.copyOf(offsets);
     if (tail < -1) {
       throw new IllegalArgumentException("tail is " + tail + "; use -1 for all lines");
     }
@@ -49,26 +55,33 @@ public record LogOptions(
         Math.toIntExact(Math.clamp(asked.getTail(), -1, Integer.MAX_VALUE)),
         asked.hasSince() ? Times.instant(asked.getSince()) : null,
         asked.hasUntil() ? Times.instant(asked.getUntil()) : null,
-        streams);
+        streams,
+        Map.of(),
+        false);
   }
 
   /// These options with another tail.
   public LogOptions withTail(int lines) {
-    return new LogOptions(follow, lines, since, until, streams);
+    return new LogOptions(follow, lines, since, until, streams, offsets, unfinishedLines);
   }
 
   /// These options, but waiting for more.
   public LogOptions following() {
-    return new LogOptions(true, tail, since, until, streams);
+    return new LogOptions(true, tail, since, until, streams, offsets, unfinishedLines);
   }
 
   /// These options within a time span.
   public LogOptions between(@Nullable Instant from, @Nullable Instant to) {
-    return new LogOptions(follow, tail, from, to, streams);
+    return new LogOptions(follow, tail, from, to, streams, offsets, unfinishedLines);
   }
 
   /// These options for these streams only.
   public LogOptions only(LogStream... chosen) {
-    return new LogOptions(follow, tail, since, until, Set.of(chosen));
+    return new LogOptions(follow, tail, since, until, Set.of(chosen), offsets, unfinishedLines);
+  }
+
+  /// These options from where an earlier reader has stopped.
+  public LogOptions from(Map<LogStream, Long> stopped) {
+    return new LogOptions(follow, tail, since, until, streams, stopped, unfinishedLines);
   }
 }

@@ -1,7 +1,9 @@
 package dev.skein.worker.runtime.log;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,16 +15,38 @@ import org.jspecify.annotations.Nullable;
 /// waiting [#next]. Memory is bounded: 64 KiB for each stream, and the index of its times.
 public final class LogReader implements AutoCloseable {
 
+  /// How long an unfinished line must not have grown, for a follower that asks for such lines.
+  static final Duration UNFINISHED_AFTER = Duration.ofSeconds(1);
+
+  /// The limits of [#nextEntries]; the last entry may exceed the bytes.
+  private static final int ENTRIES_MAX = 1_024;
+
+  private static final int BYTES_MAX = 128 << 10;
+
   private final TaskLog log;
   private final LogOptions options;
   private final List<StreamCursor> cursors = new ArrayList<>();
   private final Map<StreamCursor, Long> limits = new HashMap<>();
+  private final Map<LogStream, Long> starts = new EnumMap<>(LogStream.class);
   private volatile boolean closed;
+
+  // Whether the cursors know all that is to be read.
+  private boolean complete;
+  private boolean over;
 
   LogReader(TaskLog log, LogOptions options) throws IOException {
     this.log = log;
     this.options = options;
-    var ended = log.ended();
+    complete = log.ended() || !options.follow();
+    try {
+      open();
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void open() throws IOException {
     log.observe();
     for (var stream : LogStream.values()) {
       if (options.streams().contains(stream)) {
@@ -31,55 +55,117 @@ public final class LogReader implements AutoCloseable {
         limits.put(cursor, cursor.end());
       }
     }
-    if (options.tail() >= 0) {
-      seekToTail(options.tail(), ended);
+    if (options.tail() >= 0 && options.offsets().isEmpty()) {
+      seekToTail(options.tail());
+    }
+    for (var cursor : cursors) {
+      var offset = options.offsets().get(cursor.stream());
+      if (offset != null) {
+        cursor.resumeAt(offset);
+      }
+      cursor.keep();
+      starts.put(cursor.stream(), cursor.taken());
     }
   }
 
+  /// The offset at which the reading of each stream began.
+  public Map<LogStream, Long> starts() {
+    return Map.copyOf(starts);
+  }
+
   /// The next line or part of a line, or null at the end. A follower's end is the end of the task's
-  /// output; otherwise it is the end of the log when the reader was opened. Skips lines that the
-  /// log dropped before they were read.
+  /// output; otherwise it is the end of the log when the reader was opened, even within a line.
   public @Nullable LogEntry next() throws IOException, InterruptedException {
-    while (!closed) {
+    var entry = poll();
+    while (entry == null && !over && !closed) {
       var change = log.change();
-      var ended = log.ended();
-      if (options.follow()) {
-        log.observe();
-        for (var cursor : cursors) {
-          cursor.refresh();
-        }
+      refresh();
+      entry = poll();
+      if (entry == null && !over && !closed) {
+        log.awaitChange(change);
       }
-      var cursor = earliest(ended);
-      if (cursor != null) {
-        var entry = cursor.peek(limit(cursor), ended);
-        cursor.take();
-        if (entry == null || (options.since() != null && entry.at().isBefore(options.since()))) {
-          continue;
-        }
-        if (options.until() == null || !entry.at().isAfter(options.until())) {
-          return entry;
-        }
+    }
+    return entry;
+  }
+
+  /// As [#next], together with following entries that need no waiting. Empty at the end.
+  public List<LogEntry> nextEntries() throws IOException, InterruptedException {
+    var entries = new ArrayList<LogEntry>();
+    var bytes = 0;
+    var entry = next();
+    while (entry != null) {
+      entries.add(entry);
+      bytes += entry.bytes().size();
+      entry = entries.size() < ENTRIES_MAX && bytes < BYTES_MAX ? poll() : null;
+    }
+    return entries;
+  }
+
+  /// Looks for new output. This costs several system calls, so it is not done for each line.
+  private void refresh() throws IOException {
+    complete = log.ended();
+    log.observe();
+    for (var cursor : cursors) {
+      cursor.refresh();
+    }
+  }
+
+  /// The next entry of the output that the cursors know, or null.
+  private @Nullable LogEntry poll() throws IOException {
+    while (!closed && !over) {
+      var cursor = earliest();
+      if (refreshDropped()) {
+        continue;
+      }
+      var entry = cursor == null ? null : peek(cursor);
+      if (cursor == null || entry == null) {
+        over = complete;
+        trim();
         return null;
       }
-      if (ended || !options.follow()) {
-        return null;
+      cursor.take();
+      cursor.keep();
+      over = options.until() != null && entry.at().isAfter(options.until());
+      if (!over && (options.since() == null || !entry.at().isBefore(options.since()))) {
+        return entry;
       }
-      log.awaitChange(change);
     }
     return null;
   }
 
-  private @Nullable StreamCursor earliest(boolean ended) throws IOException {
+  /// Moves on the cursors that were too far behind; true if there was one.
+  private boolean refreshDropped() throws IOException {
+    var any = false;
+    for (var cursor : cursors) {
+      if (!cursor.isHeld() && !closed) {
+        cursor.refresh();
+        any = true;
+      }
+    }
+    return any;
+  }
+
+  /// Lets the log shrink to its limit, now that the reader has caught up.
+  private void trim() throws IOException {
+    for (var cursor : cursors) {
+      if (over) {
+        cursor.close();
+      }
+      log.stream(cursor.stream()).trim();
+    }
+  }
+
+  private @Nullable StreamCursor earliest() throws IOException {
     StreamCursor first = null;
     LogEntry firstEntry = null;
     for (var cursor : cursors) {
       if (cursor.inLine()) {
         // The parts of a line stay together.
-        return cursor.peek(limit(cursor), ended) == null ? null : cursor;
+        return peek(cursor) == null ? null : cursor;
       }
     }
     for (var cursor : cursors) {
-      var entry = cursor.peek(limit(cursor), ended);
+      var entry = peek(cursor);
       if (entry != null && (firstEntry == null || entry.at().isBefore(firstEntry.at()))) {
         first = cursor;
         firstEntry = entry;
@@ -88,29 +174,32 @@ public final class LogReader implements AutoCloseable {
     return first;
   }
 
+  private @Nullable LogEntry peek(StreamCursor cursor) throws IOException {
+    var quiet = options.unfinishedLines() && cursor.quiet().compareTo(UNFINISHED_AFTER) >= 0;
+    return cursor.peek(limit(cursor), complete || quiet);
+  }
+
   private long limit(StreamCursor cursor) {
     return options.follow() ? cursor.end() : limits.getOrDefault(cursor, 0L);
   }
 
   /// Moves to the start of the last `lines` lines of all streams together: goes back that many in
   /// each stream, then skips the excess, oldest first.
-  private void seekToTail(int lines, boolean ended) throws IOException {
-    var starts = new HashMap<StreamCursor, Long>();
+  private void seekToTail(int lines) throws IOException {
+    var tails = new HashMap<StreamCursor, Long>();
     var total = 0L;
     for (var cursor : cursors) {
       var limit = limits.getOrDefault(cursor, 0L);
       cursor.seekToTail(lines, limit);
-      starts.put(cursor, cursor.position());
-      for (var entry = cursor.peek(limit, ended);
-          entry != null;
-          entry = cursor.peek(limit, ended)) {
+      tails.put(cursor, cursor.taken());
+      for (var entry = peek(cursor); entry != null; entry = peek(cursor)) {
         cursor.take();
         total += entry.partial() ? 0 : 1;
       }
     }
-    starts.forEach(StreamCursor::seek);
+    tails.forEach(StreamCursor::seek);
     for (var excess = total - lines; excess > 0; ) {
-      var cursor = earliest(ended);
+      var cursor = earliest();
       if (cursor == null) {
         return;
       }

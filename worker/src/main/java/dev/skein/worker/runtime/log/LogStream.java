@@ -17,4 +17,11 @@ public enum LogStream {
   public String fileName() {
     return fileName;
   }
+
+  /// The stream in messages.
+  public dev.skein.proto.v1.LogStream proto() {
+    return this == STDOUT
+        ? dev.skein.proto.v1.LogStream.LOG_STREAM_STDOUT
+        : dev.skein.proto.v1.LogStream.LOG_STREAM_STDERR;
+  }
 }

@@ -12,10 +12,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a task's output byte for byte as it is written, for attached clients. The log keeps what
-/// this has not read yet, up to [StreamLog#HELD_BYTES_MAX]. It goes on reading after the task was
+/// this has not read yet, up to [#HELD_BYTES_MAX]. It goes on reading after the task was
 /// removed. Confined to one thread at a time.
 
 public final class RawReader implements Closeable {
+  private static final long HELD_BYTES_MAX = 1L << 30;
   private static final int CHUNK_BYTES = 32 << 10;
 
   private final TaskLog log;
@@ -35,7 +36,9 @@ public final class RawReader implements Closeable {
       for (var stream : LogStream.values()) {
         var source = log.stream(stream);
         var file = FileChannel.open(source.file());
-        cursors.add(new Cursor(stream, file, source.hold(offsets.getOrDefault(stream, 0L))));
+        cursors.add(
+            new Cursor(
+                stream, file, source.hold(offsets.getOrDefault(stream, 0L), HELD_BYTES_MAX)));
       }
     } catch (IOException e) {
       close();

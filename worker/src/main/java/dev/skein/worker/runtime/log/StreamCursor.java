@@ -7,13 +7,20 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /// Reads one stream's lines in order. Buffers at most [#BUFFER_BYTES], and keeps no file open while
-/// nothing is left to read. Owned by one reader.
+/// nothing is left to read. The log keeps the unread lines, up to [#HELD_BYTES_MAX]; [#GAP] stands
+/// for lines that it has dropped all the same. Owned by one reader.
 final class StreamCursor implements AutoCloseable {
+
+  static final long HELD_BYTES_MAX = 256L << 20;
+  static final String GAP =
+      "skein: lines are missing here: the log dropped them before they were read";
 
   private static final int BUFFER_BYTES = 64 * 1024;
 
@@ -23,13 +30,14 @@ final class StreamCursor implements AutoCloseable {
   private ByteBuffer buffer = ByteBuffer.allocate(0);
   private volatile @Nullable FileChannel channel;
   private volatile boolean closed;
-  private int truncations = -1;
+  private int truncations;
   private int rewrites = -1;
 
   /// The file offset of the buffer's position.
   private long position;
 
   private long end;
+  private Duration quiet = Duration.ZERO;
   private @Nullable LogEntry next;
 
   /// There is no newline between the position and here.
@@ -44,29 +52,91 @@ final class StreamCursor implements AutoCloseable {
   /// Whether only a part of the current line was taken.
   private boolean inLine;
 
+  /// The offset after the last entry that was taken.
+  private long taken;
+
+  private volatile AtomicLong hold;
+
+  /// Whether [#GAP] is due.
+  private boolean lost;
+
+  /// Whether the last line was given out before its newline had come.
+  private boolean early;
+
   StreamCursor(LogStream stream, StreamLog log) throws IOException {
     this.stream = stream;
     this.log = log;
-    refresh();
-    seek(log.view(rewrites, arrivals.pairs()).head());
+    hold = log.hold(0, HELD_BYTES_MAX);
+    try {
+      var view = load();
+      truncations = view.truncations();
+      seek(view.head());
+    } catch (IOException e) {
+      log.release(hold);
+      throw e;
+    }
   }
 
-  /// Loads the log's new state.
-  void refresh() throws IOException {
+  private StreamLog.View load() throws IOException {
     var view = log.view(rewrites, arrivals.pairs());
     arrivals.append(view.fromPair(), view.fresh());
     rewrites = view.rewrites();
     end = view.end();
-    // The log may drop lines faster than they are read.
-    if (view.truncations() != truncations || position < view.head()) {
+    quiet = Duration.between(arrivals.at(end), view.at());
+    return view;
+  }
+
+  /// Loads the log's new state.
+  void refresh() throws IOException {
+    var wasHeld = isHeld();
+    if (!wasHeld) {
+      hold = log.hold(taken, HELD_BYTES_MAX);
+    }
+    var hadUnread = taken < end;
+    var view = load();
+    var truncated = view.truncations() != truncations;
+    if (truncated || taken < view.head()) {
       truncations = view.truncations();
+      lost |= !truncated || !wasHeld || hadUnread;
       var cut = inLine;
       seek(view.head());
+      keep();
       if (cut) {
         // The rest of the line is gone.
-        next = new LogEntry(stream, lineAt, ByteString.EMPTY, false);
+        inLine = true;
+        next = new LogEntry(stream, lineAt, ByteString.EMPTY, false, position);
       }
     }
+  }
+
+  /// False if the log may have dropped unread lines, and the peeked entry may be made of their
+  /// hole.
+  boolean isHeld() {
+    return log.isHeld(hold);
+  }
+
+  /// Lets the log drop the whole lines that were taken.
+  void keep() {
+    if (!inLine) {
+      hold.set(taken);
+    }
+  }
+
+  /// Continues where an earlier reader has stopped. A log that is shorter was truncated meanwhile.
+  void resumeAt(long offset) {
+    lost = offset < position || offset > end;
+    if (!lost) {
+      seek(offset);
+    }
+  }
+
+  LogStream stream() {
+    return stream;
+  }
+
+  /// For how long the stream had not grown at the last refresh.
+  Duration quiet() {
+    return quiet;
   }
 
   long end() {
@@ -89,10 +159,16 @@ final class StreamCursor implements AutoCloseable {
 
   void take() {
     inLine = next != null && next.partial();
+    taken = position;
     next = null;
   }
 
   private @Nullable LogEntry read(long limit, boolean ended) throws IOException {
+    if (lost) {
+      lost = false;
+      var at = arrivals.at(Math.min(position + 1, end));
+      return new LogEntry(stream, at, ByteString.copyFromUtf8(GAP), false, position);
+    }
     if (lineEnd < 0 && !findLineEnd(limit, ended)) {
       return null;
     }
@@ -114,8 +190,14 @@ final class StreamCursor implements AutoCloseable {
       advance(Math.min(buffer.remaining(), terminated ? 1 : 0));
       lineEnd = -1;
       scanned = Math.max(scanned, position);
+      var onlyTheNewline = early && bytes.isEmpty();
+      early = !terminated;
+      if (onlyTheNewline) {
+        taken = position;
+        return read(limit, ended);
+      }
     }
-    return new LogEntry(stream, lineAt, bytes, partial);
+    return new LogEntry(stream, lineAt, bytes, partial, position);
   }
 
   private boolean findLineEnd(long limit, boolean ended) throws IOException {
@@ -244,21 +326,24 @@ final class StreamCursor implements AutoCloseable {
 
   void seek(long offset) {
     position = offset;
+    taken = offset;
     scanned = offset;
+    early = false;
     lineEnd = -1;
     inLine = false;
     buffer.position(buffer.limit());
     next = null;
   }
 
-  long position() {
-    return position;
+  long taken() {
+    return taken;
   }
 
   @Override
   public void close() throws IOException {
     // Closing the channel stops a read on the reader's thread.
     closed = true;
+    log.release(hold);
     var open = channel;
     if (open != null) {
       open.close();

@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,15 +38,18 @@ final class StreamLog {
 
   private static final int SCAN_BYTES = LogEntry.PART_BYTES_MAX;
 
-  /// How far a [RawReader] may be behind before the log drops its head all the same.
-  static final long HELD_BYTES_MAX = 1L << 30;
+  /// Readers' positions, each with how far it may be behind before the log drops it all the same.
+  private final Map<AtomicLong, Long> held = new ConcurrentHashMap<>();
 
-  private final Set<AtomicLong> held = new HashSet<>();
+  /// Whether the log is over its limit for a reader's sake.
+  private boolean heldBack;
+
   private final Path file;
   private final LogPolicy policy;
   private final ArrivalIndex index;
   private int truncations;
   private int rewrites;
+  private Instant observedAt = Instant.EPOCH;
 
   StreamLog(Path file, Path indexFile, LogPolicy policy) throws IOException {
     this.file = file;
@@ -59,26 +62,37 @@ final class StreamLog {
   }
 
   /// Keeps the log from the returned position on, which the caller advances.
-  synchronized AtomicLong hold(long from) {
+  ///
+  /// @param bytesMax how far the position may be behind the end
+  synchronized AtomicLong hold(long from, long bytesMax) {
     var position = new AtomicLong(Math.max(from, index.head()));
-    held.add(position);
+    held.put(position, bytesMax);
     return position;
   }
 
   /// False once the log has dropped something after the position.
   synchronized boolean isHeld(AtomicLong position) {
-    return held.contains(position);
+    return held.containsKey(position);
   }
 
-  synchronized void release(AtomicLong position) {
+  /// Never waits for the disk.
+  void release(AtomicLong position) {
     held.remove(position);
+  }
+
+  /// Drops what was kept beyond the limit, as far as its readers have moved on.
+  synchronized void trim() throws IOException {
+    if (heldBack && index.end() - index.head() > policy.keptBytes()) {
+      drop(index.end());
+    }
   }
 
   /// Records new output; true if there was any.
   synchronized boolean observe(InstantSource clock) throws IOException {
     var size = size();
     // Read after the size: otherwise a line written in between would be dated too early.
-    return note(size, clock.instant());
+    observedAt = clock.instant();
+    return note(size, observedAt);
   }
 
   /// Records output from a time without a daemon.
@@ -117,11 +131,10 @@ final class StreamLog {
   private void drop(long size) throws IOException {
     var linux = Linux.available();
     if (linux.isPresent() && size <= MAX_LOGICAL_BYTES) {
-      held.removeIf(position -> size - position.get() > HELD_BYTES_MAX);
-      var newHead =
-          held.stream()
-              .mapToLong(AtomicLong::get)
-              .reduce(lineStart(size - policy.keptBytes(), size), Math::min);
+      held.entrySet().removeIf(hold -> size - hold.getKey().get() > hold.getValue());
+      var due = lineStart(size - policy.keptBytes(), size);
+      var newHead = held.keySet().stream().mapToLong(AtomicLong::get).reduce(due, Math::min);
+      heldBack = newHead < due;
       if (newHead <= index.head()) {
         return;
       }
@@ -164,7 +177,13 @@ final class StreamLog {
   synchronized View view(int knownRewrites, int knownPairs) throws IOException {
     var from = knownRewrites == rewrites ? knownPairs : 0;
     return new View(
-        index.head(), index.end(), truncations, rewrites, from, Arrivals.of(index.read(from)));
+        index.head(),
+        index.end(),
+        truncations,
+        rewrites,
+        from,
+        Arrivals.of(index.read(from)),
+        observedAt);
   }
 
   /// The state of the log at one moment.
@@ -175,5 +194,13 @@ final class StreamLog {
   /// @param rewrites how often known pairs of the index became invalid
   /// @param fromPair the number of the first pair in `fresh`
   /// @param fresh the pairs that the reader did not have
-  record View(long head, long end, int truncations, int rewrites, int fromPair, Arrivals fresh) {}
+  /// @param at when its size was last checked
+  record View(
+      long head,
+      long end,
+      int truncations,
+      int rewrites,
+      int fromPair,
+      Arrivals fresh,
+      Instant at) {}
 }

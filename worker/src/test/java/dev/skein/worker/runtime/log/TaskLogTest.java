@@ -6,6 +6,8 @@ import com.google.protobuf.ByteString;
 import dev.skein.worker.runtime.os.Awaiting;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +18,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -24,8 +26,12 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
+@Timeout(120)
 class TaskLogTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -137,10 +143,11 @@ class TaskLogTest {
   }
 
   @Test
-  void tailCountsALastLineWithoutAnEndOfAnEndedTask() throws Exception {
+  void tailCountsALastLineWithoutAnEnd() throws Exception {
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "a\nb\nc");
-    assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b");
+    assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b", "c");
+    assertThat(lines(taskLog, LogOptions.ALL.withTail(1))).containsExactly("c");
     keeper.end(taskLog);
     assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b", "c");
     assertThat(lines(taskLog, LogOptions.ALL.withTail(2))).containsExactly("b", "c");
@@ -239,10 +246,13 @@ class TaskLogTest {
     keepMore();
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "x".repeat(LogEntry.UNFINISHED_BYTES_MAX - 1));
-    assertThat(read(taskLog, LogOptions.ALL)).isEmpty();
     write(taskLog, 2, LogStream.STDOUT, "xyz");
-
-    var entries = read(taskLog, LogOptions.ALL);
+    var entries = new ArrayList<LogEntry>();
+    try (var reader = taskLog.read(LogOptions.ALL.following())) {
+      do {
+        entries.addAll(reader.nextEntries());
+      } while (entries.getLast().partial());
+    }
 
     assertThat(entries.stream().mapToInt(entry -> entry.bytes().size()).sum())
         .isEqualTo(LogEntry.UNFINISHED_BYTES_MAX);
@@ -339,18 +349,60 @@ class TaskLogTest {
     return Long.parseLong(du.inputReader().readLine()) * 512;
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSlowReaderGetsEveryLineAndThenTheLogShrinks(boolean follow) throws Exception {
+    var taskLog = keeper.follow(log, times);
+    var burst = ("x".repeat(99) + "\n").repeat(1_500);
+    write(taskLog, 1, LogStream.STDOUT, burst);
+    var lines = new ArrayList<String>();
+    try (var reader = taskLog.read(follow ? LogOptions.ALL.following() : LogOptions.ALL)) {
+      write(taskLog, 2, LogStream.STDOUT, burst.repeat(9));
+      keeper.end(taskLog);
+      for (var all = reader.nextEntries(); !all.isEmpty(); all = reader.nextEntries()) {
+        all.forEach(entry -> lines.add(entry.line()));
+      }
+    }
+    assertThat(lines).hasSize(follow ? 15_000 : 1_500).containsOnly("x".repeat(99));
+    assertThat(blocks(log.resolve("stdout"))).isLessThanOrEqualTo(SMALL.maxBytes());
+  }
+
   @Test
-  void aSlowFollowerPassesOverWhatWasDropped() throws Exception {
+  void aFollowerThatIsTooFarBehindIsToldOfTheGap() throws Exception {
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "first\n");
     try (var reader = taskLog.read(LogOptions.ALL.following())) {
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("first");
-      for (var i = 0; i < 8; i++) {
-        write(taskLog, 2 + i, LogStream.STDOUT, (i + "x".repeat(99) + "\n").repeat(500));
+      try (var file = FileChannel.open(log.resolve("stdout"), StandardOpenOption.WRITE)) {
+        var kept = "kept\n".repeat(40_000).getBytes(StandardCharsets.UTF_8);
+        file.write(ByteBuffer.wrap(kept), StreamCursor.HELD_BYTES_MAX);
       }
-      var next = Objects.requireNonNull(reader.next());
-      assertThat(next.line().charAt(0)).isGreaterThan('0');
-      assertThat(next.line()).hasSize(100);
+      taskLog.observe();
+      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo(StreamCursor.GAP);
+      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("kept");
+    }
+  }
+
+  @Test
+  void aReaderContinuesAmongLinesOfTheSameTimeOrIsToldOfTheGap() throws Exception {
+    var taskLog = keeper.follow(log, times);
+    write(taskLog, 1, LogStream.STDOUT, "a\nb\nc\n");
+    var afterA = Map.of(LogStream.STDOUT, read(taskLog, LogOptions.ALL).getFirst().end());
+    assertThat(lines(taskLog, LogOptions.ALL.withTail(0).from(afterA))).containsExactly("b", "c");
+    write(taskLog, 2, LogStream.STDOUT, "later\n".repeat(50_000));
+    assertThat(lines(taskLog, LogOptions.ALL.from(afterA))).startsWith(StreamCursor.GAP, "later");
+  }
+
+  @Test
+  void aFollowerMayAskForALineThatStaysUnfinished() throws Exception {
+    var taskLog = keeper.follow(log, times);
+    write(taskLog, 1, LogStream.STDOUT, "Password:");
+    var options = new LogOptions(true, -1, null, null, Set.of(LogStream.STDOUT), Map.of(), true);
+    try (var reader = taskLog.read(options)) {
+      now.set(now.get().plus(LogReader.UNFINISHED_AFTER));
+      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("Password:");
+      write(taskLog, 3, LogStream.STDOUT, "\nwelcome\n");
+      assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("welcome");
     }
   }
 

@@ -12,7 +12,9 @@ import dev.skein.manager.control.EventLog;
 import dev.skein.manager.control.Mutations;
 import dev.skein.manager.control.SpecLimits;
 import dev.skein.manager.stats.ClusterStats;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -27,16 +29,25 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.SnapshotCodec;
+import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerInterceptors;
 import io.grpc.Status;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,6 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RealControlTest {
   private final InMemoryStore store = new InMemoryStore();
   private final EventLog events = new EventLog(store, InstantSource.system());
+  private final DyingLeaders leaders = new DyingLeaders();
   private ApiFixture api;
   private DockerCli docker;
 
@@ -69,7 +81,7 @@ class RealControlTest {
             new IdSource(new Random(3)),
             InstantSource.system(),
             task -> Thread.ofVirtual().start(task));
-    api = ApiFixture.over(control);
+    api = ApiFixture.over(() -> ServerInterceptors.intercept(control, leaders));
     docker = new DockerCli(api.socket);
     store.commit(
         Bootstrap.create(
@@ -395,5 +407,61 @@ class RealControlTest {
 
     assertThat(docker.run("service", "update", "-d", "s_app").err())
         .contains("CMD-SHELL", "rclone", "0204", "max-per-node", "paused", "below its reservation");
+  }
+
+  @Test
+  void eventsGoOnWithoutGapsOrRepeatsWhenLeadersDie() throws Exception {
+    leaders.dying = true;
+    var process = docker.start("events", "--filter", "type=node", "--format", "{{.Actor.ID}}");
+    try (var lines = process.inputReader()) {
+      // The first leader dies before any event, the next ones between the events of one commit.
+      leaders.deaths.acquire();
+      var ids = new ArrayList<String>();
+      for (var commit = 0; commit < 3; commit++) {
+        var nodes = new ArrayList<Change>();
+        for (var i = 0; i < 3; i++) {
+          ids.add("n" + commit + i);
+          nodes.add(ChangeSets.create(Node.newBuilder().setId(ids.getLast()).build()));
+        }
+        store.commit(ChangeSets.of(Instant.now(), nodes));
+      }
+      assertThat(lines.lines().limit(ids.size()).toList()).isEqualTo(ids);
+      assertThat(leaders.deaths.availablePermits()).isGreaterThan(1);
+    } finally {
+      process.destroy();
+    }
+  }
+
+  /// Breaks the n-th stream of events after n messages.
+  private static final class DyingLeaders implements ServerInterceptor {
+    final Semaphore deaths = new Semaphore(0);
+    volatile boolean dying;
+    private final AtomicInteger streams = new AtomicInteger();
+
+    @Override
+    public <Q, R> ServerCall.Listener<Q> interceptCall(
+        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+      return next.startCall(
+          new SimpleForwardingServerCall<>(call) {
+            private int left = -1;
+
+            @Override
+            public void sendMessage(R message) {
+              if (!dying || !(message instanceof Event)) {
+                super.sendMessage(message);
+                return;
+              }
+              left = left < 0 ? streams.incrementAndGet() : left;
+              if (left > 0) {
+                super.sendMessage(message);
+                if (--left == 0) {
+                  super.close(Status.UNAVAILABLE, new Metadata());
+                  deaths.release();
+                }
+              }
+            }
+          },
+          headers);
+    }
   }
 }

@@ -14,14 +14,19 @@ import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.UpgradesGrpc;
 import io.grpc.Channel;
+import io.grpc.Context;
+import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /// Calls the control API: only on a manager, and with a deadline except for streams. Blocks the
 /// request's virtual thread. Thread-safe.
 final class ControlClient {
+  private static final long RETRY_PAUSE_MS = 200;
+
   private final ControlBlockingV2Stub stub;
   private final LocalNode node;
   private final Duration timeout;
@@ -44,6 +49,23 @@ final class ControlClient {
   ControlBlockingV2Stub stream() {
     requireManager();
     return stub;
+  }
+
+  /// Pauses before a broken stream is asked for again.
+  ///
+  /// @return false if another leader would not help, or if the client has gone
+  boolean awaitRetry(Status end) throws InterruptedException {
+    if (end.getCode() != Status.Code.UNAVAILABLE && end.getCode() != Status.Code.CANCELLED) {
+      return false;
+    }
+    var gone = new CountDownLatch(1);
+    Context.CancellationListener listener = _ -> gone.countDown();
+    Context.current().addListener(listener, Runnable::run);
+    try {
+      return !gone.await(RETRY_PAUSE_MS, TimeUnit.MILLISECONDS);
+    } finally {
+      Context.current().removeListener(listener);
+    }
   }
 
   /// As [#call], for upgrades.

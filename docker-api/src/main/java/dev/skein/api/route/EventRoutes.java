@@ -79,7 +79,10 @@ final class EventRoutes {
     Response.Body swarm =
         sink -> {
           if (awaitManager(until)) {
-            copy(control.stream().events(events.build()), _ -> true, sink);
+            var all = new SwarmEvents(control, events.build(), clock);
+            for (var event = all.read(); event != null; event = all.read()) {
+              write(event, sink);
+            }
           }
         };
     return new Response.Stream(
@@ -132,9 +135,14 @@ final class EventRoutes {
       throws StatusException, InterruptedException, IOException {
     for (var event = events.read(); event != null; event = events.read()) {
       if (wanted.test(event)) {
-        sink.write((json(event) + "\n").getBytes(UTF_8));
+        write(event, sink);
       }
     }
+  }
+
+  private static void write(Event event, Response.Sink sink)
+      throws IOException, InterruptedException {
+    sink.write((json(event) + "\n").getBytes(UTF_8));
   }
 
   /// Waits until this node is a manager: other nodes have no events of the swarm.

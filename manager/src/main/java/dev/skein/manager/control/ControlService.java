@@ -210,9 +210,15 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     var filter = new EventFilter(request);
     // Without a start, the stream begins after the latest committed entry.
     var cursor = cursor(request, Answer.await(store.read()).index());
+    var told = 0L;
     while (!stream.isCancelled()) {
       if (events.isClosed()) {
         throw stopping();
+      }
+      var passed = cursor.passed();
+      if (request.getProgress() && passed > told) {
+        told = passed;
+        stream.send(Event.newBuilder().setIndex(passed).build());
       }
       // Kept events are sent even after the end time. Then an empty batch ends the stream.
       var left = nanosUntil(filter.until());

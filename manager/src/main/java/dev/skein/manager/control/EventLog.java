@@ -33,6 +33,8 @@ public final class EventLog implements AutoCloseable {
   private long added;
   // `events` is complete after this Raft index.
   private long completeAfter;
+  // The Raft index of the last commit that was seen.
+  private long seen;
   private boolean closed;
 
   /// Follows the store on its own thread until closed.
@@ -47,6 +49,7 @@ public final class EventLog implements AutoCloseable {
     this.clock = clock;
     this.watch = store.watch();
     this.completeAfter = watch.initial().index();
+    this.seen = completeAfter;
     Thread.ofVirtual().name("event-log").start(this::follow);
   }
 
@@ -74,6 +77,7 @@ public final class EventLog implements AutoCloseable {
       }
       events.addAll(fresh);
       added += fresh.size();
+      seen = commit.index();
       grown.signalAll();
     } finally {
       lock.unlock();
@@ -87,6 +91,7 @@ public final class EventLog implements AutoCloseable {
       events.clear();
       added++;
       completeAfter = index;
+      seen = index;
       grown.signalAll();
     } finally {
       lock.unlock();
@@ -99,10 +104,22 @@ public final class EventLog implements AutoCloseable {
     private long position;
     // Events up to this Raft index are skipped: a manager that has just started replays older ones.
     private final long after;
+    // More events may have the index of the last one read, so this is one less.
+    private long passed;
 
     private Cursor(long position, long after) {
       this.position = position;
       this.after = after;
+    }
+
+    /// A Raft index up to which the cursor has passed all events.
+    long passed() {
+      lock.lock();
+      try {
+        return Math.max(after, position == added ? seen : passed);
+      } finally {
+        lock.unlock();
+      }
     }
 
     /// Waits for events and returns them. Empty after `waitNanos` without events, when all new
@@ -129,6 +146,7 @@ public final class EventLog implements AutoCloseable {
         while (batch.size() < most && unread.hasNext()) {
           var event = unread.next();
           position++;
+          passed = event.getIndex() - 1;
           if (event.getIndex() > after) {
             batch.add(event);
           }

@@ -46,7 +46,7 @@ public final class Programs {
   ///
   /// @param name what errors call the program
   static String run(String name, List<String> command, String input) throws IOException {
-    var builder = new ProcessBuilder(command);
+    var builder = new ProcessBuilder(OomScore.OWN.unprotected(command));
     builder.environment().put("LC_ALL", "C");
     var process = builder.start();
     try {

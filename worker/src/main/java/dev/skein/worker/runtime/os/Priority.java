@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.os;
 
+import dev.skein.overlay.kernel.OomScore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -12,7 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// The daemon's share of a busy processor. Tasks may take all that is left, but a leader that gets
-/// no time for its heartbeats loses its place. Thread-safe.
+/// no time for its heartbeats loses its place. The same goes for memory: see [OomScore].
+/// Thread-safe.
 public final class Priority {
 
   /// The weight of nine ordinary threads, by the kernel's table `sched_prio_to_weight`.
@@ -42,6 +44,7 @@ public final class Priority {
   /// Puts this process first: all its threads, and all that they start. Only root may; for others,
   /// and where the administrator has chosen a priority, nothing changes.
   public static void raise() {
+    OomScore.OWN.protect();
     try (var threads = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
       if (ProcFs.stat(ProcessHandle.current().pid()).map(ProcessStat::nice).orElse(1) != ORDINARY) {
         return;
@@ -54,8 +57,9 @@ public final class Priority {
     }
   }
 
-  /// Starts a process of ordinary priority.
+  /// Starts a process of ordinary priority, which the kernel does not spare when memory runs out.
   public static Process start(ProcessBuilder builder) throws IOException {
+    builder.command(OomScore.OWN.unprotected(builder.command()));
     if (!raised) {
       return builder.start();
     }

@@ -24,7 +24,8 @@ case $command in
     # More arenas would only keep what threads have freed.
     export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
     serializable='org.apache.ratis.**;java.lang.*;java.util.**;java.io.*;!*'
-    cache=$daemon_cache jars=$all_jars flags="$daemon_flags -Djdk.serialFilter=$serializable $SKEIN_DAEMON_JAVA_OPTS"
+    log=-Djava.util.logging.manager=dev.skein.cli.daemon.LastingLog
+    cache=$daemon_cache jars=$all_jars flags="$daemon_flags $log -Djdk.serialFilter=$serializable $SKEIN_DAEMON_JAVA_OPTS"
     ;;
   whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;
   dev) cache='' jars=$all_jars flags=$tool_flags ;;

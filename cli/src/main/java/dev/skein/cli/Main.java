@@ -79,14 +79,18 @@ public final class Main {
 
   /// Handles `^C` once armed: the shutdown hook wakes the command and waits for its last output.
   private static final class ProcessInterrupts implements Interrupts {
+    private static final long LOOK_AGAIN_MS = 100;
+
     private final CountDownLatch interrupted = new CountDownLatch(1);
     private final CountDownLatch finished = new CountDownLatch(1);
     private volatile boolean armed;
     private volatile long lastWordsNanos;
+    private volatile long sinceNanos;
     private volatile int code;
 
     @Override
     public void arm(long nanos) {
+      sinceNanos = System.nanoTime();
       lastWordsNanos = nanos;
       if (armed) {
         return;
@@ -96,11 +100,14 @@ public final class Main {
     }
 
     private void onShutdown() {
+      sinceNanos = System.nanoTime();
       interrupted.countDown();
       try {
-        if (finished.await(lastWordsNanos, TimeUnit.NANOSECONDS)) {
-          Runtime.getRuntime().halt(code);
-        }
+        do {
+          if (finished.await(LOOK_AGAIN_MS, TimeUnit.MILLISECONDS)) {
+            Runtime.getRuntime().halt(code);
+          }
+        } while (System.nanoTime() - sinceNanos < lastWordsNanos);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }

@@ -6,6 +6,7 @@ import dev.skein.api.ApiServer;
 import dev.skein.api.LocalNode;
 import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.state.seal.DurableFile;
+import dev.skein.worker.UnattendedTasks;
 import java.io.IOException;
 import java.security.SecureRandom;
 import org.slf4j.Logger;
@@ -16,6 +17,7 @@ public final class Daemon implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(Daemon.class);
 
+  private final DaemonFiles files;
   private final DaemonLock lock;
   private final FileAuditLog audit;
   private final NodeLifecycle node;
@@ -29,7 +31,7 @@ public final class Daemon implements AutoCloseable {
   ///     files is too low
   public Daemon(DaemonOptions options, String version, Runnable die) throws IOException {
     var openFiles = OpenFiles.here();
-    var files = new DaemonFiles(options.dataRoot());
+    files = new DaemonFiles(options.dataRoot());
     var random = new SecureRandom();
     DurableFile.createDirectories(files.root());
     audit = new FileAuditLog(files.audit(), options.hostname(), SystemClock.WALL);
@@ -69,6 +71,25 @@ public final class Daemon implements AutoCloseable {
   /// The node as the API uses it.
   LocalNode node() {
     return node;
+  }
+
+  /// Stops the node's tasks because the machine shuts down, and waits until they have ended.
+  public void stopTasks() throws IOException, InterruptedException {
+    LOG.info("the machine is shutting down: stopping the tasks of this node");
+    var member = node.member();
+    var worker = member == null ? null : member.worker();
+    // A locked manager has no worker, but may have tasks.
+    if (worker == null ? stopUnattended() : worker.shutDown()) {
+      LOG.info("all tasks of this node have ended");
+    } else {
+      LOG.warn("not all tasks of this node have ended");
+    }
+  }
+
+  private boolean stopUnattended() throws IOException {
+    var record = files.readRecord();
+    return record.isEmpty()
+        || UnattendedTasks.stop(files.worker(), record.get().getNodeId(), SystemClock.STEADY);
   }
 
   /// Stops serving. Tasks keep running; the next daemon takes them over.

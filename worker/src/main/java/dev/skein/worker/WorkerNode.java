@@ -59,7 +59,8 @@ public final class WorkerNode implements AutoCloseable {
   /// How often the node's description is updated: processors and memory can change at run time.
   static final Duration DESCRIBE_PERIOD = Duration.ofSeconds(30);
 
-  private static final String JOURNAL = "journal";
+  private static final Duration TAKEOVER_PATIENCE = Duration.ofMinutes(1);
+  static final String JOURNAL = "journal";
 
   private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
 
@@ -338,6 +339,18 @@ public final class WorkerNode implements AutoCloseable {
   public CompletableFuture<Void> stopAllTasks() {
     leaving = true;
     return agent.thenCompose(Agent::stopAllTasks);
+  }
+
+  /// Stops every task and one-off container, each by its own signal and grace period, because the
+  /// machine shuts down. Blocks until they have ended.
+  ///
+  /// @return false if some are left
+  public boolean shutDown() throws InterruptedException {
+    var present = takeover.join(TAKEOVER_PATIENCE) ? present() : null;
+    if (present == null) {
+      return false;
+    }
+    return present.shutDown();
   }
 
   /// Ends the session in order and stops the mesh. Tasks keep running.

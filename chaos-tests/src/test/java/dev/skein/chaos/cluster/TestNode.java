@@ -13,6 +13,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -41,6 +42,7 @@ public final class TestNode {
 
   TestNode(String name, String address, Path directory) throws IOException {
     node = new DevNode(name, address, Files.createDirectories(directory));
+    variables.put("PATH", directory.resolve("bin") + ":" + System.getenv("PATH"));
   }
 
   /// The node's hostname in the cluster.
@@ -188,6 +190,16 @@ public final class TestNode {
   public void terminate() throws InterruptedException {
     running().destroy();
     awaitStop();
+  }
+
+  /// Ends the daemon as a shutdown of its machine does. A script gives systemd's answer, because
+  /// this machine stays up.
+  public void shutDownMachine() throws IOException, InterruptedException {
+    var systemctl = Files.createDirectories(directory().resolve("bin")).resolve("systemctl");
+    Files.writeString(systemctl, "#!/bin/sh\n[ \"$1\" != is-system-running ] || echo stopping\n");
+    Files.setPosixFilePermissions(systemctl, PosixFilePermissions.fromString("rwx------"));
+    terminate();
+    Files.delete(systemctl);
   }
 
   private void awaitStop() throws InterruptedException {

@@ -210,6 +210,46 @@ final class SecretStoryTest {
     assertThat(cli.fails("service", "rollback", "app")).contains("secret not found: password");
   }
 
+  @Test
+  @Order(8)
+  void aShutdownOfTheOnlyManagerStopsEveryTaskByItsSignalAndAllComeBack() throws Exception {
+    var said = Files.createDirectory(inputs.resolve("said"));
+    // The last words take longer than a daemon gets for an ordinary stop.
+    var script =
+        "trap 'sleep 6; echo stopped >>$0; exit 0' USR1; echo started >>$0; sleep 9999 & wait";
+    var create = "service create -d --restart-condition none --stop-grace-period 1m";
+    var how = " --stop-signal SIGUSR1 --name ? ";
+    var mount = "type=bind,src=" + said + ",dst=/said";
+    cli.ok(
+        Cli.words(
+            create + how + "--mode replicated-job --process -- sh -c ? ?",
+            "work",
+            script,
+            said.resolve("work").toString()));
+    cli.ok(
+        Cli.words(
+            create + how + "--mode global --network host --mount ? ? sh -c ? /said/box",
+            "box",
+            mount,
+            CLUSTER.image(),
+            script));
+    for (var name : List.of("work", "box")) {
+      Await.soon(name + " runs", () -> assertThat(said.resolve(name)).hasContent("started"));
+    }
+
+    node.shutDownMachine();
+    assertThat(node.logTail()).contains("all tasks of this node have ended");
+    assertThat(Files.readAllLines(said.resolve("work"))).containsExactly("started", "stopped");
+    assertThat(Files.readAllLines(said.resolve("box"))).containsExactly("started", "stopped");
+
+    node.start();
+    for (var name : List.of("work", "box")) {
+      Await.soon(
+          name + " runs again",
+          () -> assertThat(said.resolve(name)).hasContent("started\nstopped\nstarted"));
+    }
+  }
+
   private void awaitPassword(String version) throws Exception {
     Await.until(
         "the task has version " + version,

@@ -26,7 +26,7 @@ public interface Interrupts {
     arm(LAST_WORDS_NANOS);
   }
 
-  /// As [#arm()], with another time limit.
+  /// As [#arm()], with another time limit. After `^C`, the limit counts from this call.
   ///
   /// @param lastWordsNanos how long the command may continue after `^C`, in nanoseconds
   void arm(long lastWordsNanos);

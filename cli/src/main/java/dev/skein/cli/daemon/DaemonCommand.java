@@ -58,7 +58,7 @@ public final class DaemonCommand implements CommandProvider {
             "[OPTIONS]",
             "Run the daemon of this node. It starts outside any swarm, or comes back as what it"
                 + " was. Stopping it leaves the node's tasks running; the next one takes them"
-                + " over.")
+                + " over. When systemd shuts the machine down, the daemon stops the tasks first.")
         .flags(
             Flag.string(ConfigFile.FLAG, "file", "YAML file with values for these options"),
             Flag.string("socket", "path", "Unix socket to serve; default as for -H, --host"),
@@ -122,11 +122,12 @@ public final class DaemonCommand implements CommandProvider {
         new FailFast(() -> context.interrupts().await(0), die));
     Priority.raise();
     try (var _ = Carriers.watch();
-        var _ = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
+        var daemon = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
       while (!context.interrupts().await(IdleMemory.TICK.toNanos())) {
         memory.check();
       }
+      MachineShutdown.stopTasksIfDue(daemon, context.interrupts());
     }
     return ExitCode.SUCCESS;
   }

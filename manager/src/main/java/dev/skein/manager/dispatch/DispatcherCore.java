@@ -137,6 +137,9 @@ public final class DispatcherCore {
     sessions.put(session, opened);
     byNode.put(nodeId, opened);
     presence.opened(nodeId, hello.getAddr(), now);
+    if (hello.getShutdown()) {
+      presence.shutsDown(nodeId);
+    }
     described(nodeId, hello.getDescription());
     accept(opened);
     networks.subscribe(nodeId, hello.getDescription());
@@ -177,8 +180,12 @@ public final class DispatcherCore {
         networks.subscribe(from.nodeId, message.getDescription());
       }
       case LEAVING -> {
-        presence.left(from.nodeId);
-        drains.gone(from.nodeId);
+        if (message.getLeaving().getShutdown()) {
+          presence.shutsDown(from.nodeId);
+        } else {
+          presence.left(from.nodeId);
+          drains.gone(from.nodeId);
+        }
       }
       case HELLO, MESSAGE_NOT_SET ->
           end(from, Status.Code.INVALID_ARGUMENT, "not a message of an open session", now);

@@ -5,6 +5,7 @@ import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
@@ -59,6 +60,7 @@ final class Presence {
     // End of the quota used up by opened sessions, a heartbeat period each.
     private Instant sharedUntil = Instant.MIN;
     private boolean judged;
+    private boolean shuttingDown;
     private int postponed;
   }
 
@@ -138,6 +140,7 @@ final class Presence {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     entry.addr = addr;
     entry.unknownAt = null;
+    entry.shuttingDown = false;
     become(nodeId, entry, NodeState.NODE_STATE_READY, "");
     watch(nodeId, entry, now.plus(timing.silent()));
     writes.mark(nodeId);
@@ -170,12 +173,36 @@ final class Presence {
     }
   }
 
+  /// A node's machine shuts down. The node stays up meanwhile, because its stopping tasks need
+  /// their networks. A cluster with older managers can't store that, so there it is down at once.
+  void shutsDown(String nodeId) {
+    var entry = entries.get(nodeId);
+    if (entry == null) {
+      return;
+    }
+    entry.shuttingDown = true;
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
+      become(nodeId, entry, entry.state, "the machine is shutting down");
+    } else {
+      wasShutDown(nodeId, entry);
+    }
+  }
+
+  private void wasShutDown(String nodeId, Entry entry) {
+    entry.deadline = null;
+    become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the machine was shut down");
+  }
+
   /// A node's session ended.
   ///
   /// @param inOrder whether the agent closed it; false when it broke
   void closed(String nodeId, boolean inOrder, Instant now) {
     var entry = entries.get(nodeId);
     if (entry == null || entry.state == NodeState.NODE_STATE_DOWN) {
+      return;
+    }
+    if (inOrder && entry.shuttingDown) {
+      wasShutDown(nodeId, entry);
       return;
     }
     become(
@@ -303,10 +330,13 @@ final class Presence {
   /// The node as it should be; null when the log already has it so.
   private @Nullable Node wanted(ClusterState state, Entry entry, Node node, Instant now) {
     var status = node.getStatus();
-    if (entry.judged
-        && (status.getState() != entry.state || !status.getMessage().equals(entry.message))) {
-      var next = NodeStatus.newBuilder(status).setState(entry.state).setMessage(entry.message);
-      if (status.getState() != entry.state) {
+    if (entry.judged) {
+      var next =
+          NodeStatus.newBuilder(status)
+              .setState(entry.state)
+              .setMessage(entry.message)
+              .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
+      if (status.getState() != entry.state || status.getShuttingDown() != next.getShuttingDown()) {
         next.setSince(Times.timestamp(now));
       }
       status = next.build();

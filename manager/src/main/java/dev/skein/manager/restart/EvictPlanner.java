@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// Moves tasks off nodes where they may not stay: drained ones, and those that their constraints no
 /// longer allow. A service's [DisruptionBudget] limits how many of its tasks move at a time,
 /// start-first if its updates are; the others stay until those run elsewhere. After the drain's
-/// deadline, all remaining tasks go at once.
+/// deadline, or when the node's machine shuts down, all remaining tasks go at once.
 ///
 /// Tasks of jobs and of global services always go at once: jobs serve no clients, and global
 /// services have no other place.
@@ -144,6 +144,9 @@ public final class EvictPlanner implements Planner {
     /// When the service is no longer spared. For constraints, the time counts from the last change
     /// of the node or the service.
     private Instant deadline(Node node, ServiceRevisions service) {
+      if (node.getStatus().getShuttingDown()) {
+        return now;
+      }
       if (Requirements.isDrained(node)) {
         var begun = node.hasDrainStartedAt() ? node.getDrainStartedAt() : node.getUpdatedAt();
         return Times.instant(begun).plus(Defaults.drainDeadline(node.getSpec()));
@@ -184,11 +187,19 @@ public final class EvictPlanner implements Planner {
         return;
       }
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      // Replicas that may overlap don't wait for one that a shutdown stops.
+      var overlaps =
+          isShuttingDown(task) && isStartFirst(service) && !Jobs.isJob(service.service());
       var desired =
-          lineage.hasOneThatMayRun(state)
+          !overlaps && lineage.hasOneThatMayRun(state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
       plan.create(successors.of(task, slot, service, desired, now).build());
+    }
+
+    private boolean isShuttingDown(Task task) {
+      var node = state.node(task.getNodeId());
+      return node != null && node.getStatus().getShuttingDown();
     }
 
     private boolean isStartFirst(ServiceRevisions service) {

@@ -26,6 +26,11 @@ public sealed interface RestartDecision {
   Duration BACKOFF_FIRST = Duration.ofSeconds(1);
 
   static RestartDecision of(Task ended, RestartPolicy policy) {
+    if (ended.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
+      // Its node stopped it without the managers, as when the machine shuts down: no attempt of the
+      // task's own has ended.
+      return new Replace(Duration.ZERO, ended.getRestarts(), ended.getRestartStreak());
+    }
     return switch (Defaults.restartCondition(policy)) {
       case RESTART_CONDITION_NONE -> new Stay();
       case RESTART_CONDITION_ON_FAILURE ->

@@ -73,7 +73,8 @@ public final class PlacementReasons {
               + switch (node.getStatus().getState()) {
                 case NODE_STATE_DOWN -> "down";
                 case NODE_STATE_DISCONNECTED -> "disconnected";
-                case NODE_STATE_UNKNOWN, NODE_STATE_READY, UNRECOGNIZED -> "not yet heard of";
+                case NODE_STATE_READY -> "shutting down";
+                case NODE_STATE_UNKNOWN, UNRECOGNIZED -> "not yet heard of";
               };
       case NOT_AVAILABLE ->
           node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN

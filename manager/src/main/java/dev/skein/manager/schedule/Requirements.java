@@ -106,7 +106,8 @@ public record Requirements(
 
   /// Why the node can't get such a task, whatever tasks it has now; null when it may get one.
   public @Nullable Refusal refusalOf(Node node) {
-    if (node.getStatus().getState() != NodeState.NODE_STATE_READY) {
+    if (node.getStatus().getState() != NodeState.NODE_STATE_READY
+        || node.getStatus().getShuttingDown()) {
       return Refusal.NOT_READY;
     }
     var availability = node.getSpec().getAvailability();
@@ -138,9 +139,10 @@ public record Requirements(
     return isDrained(node) || !constraintsHold(node);
   }
 
-  /// Whether all tasks have to leave the node.
+  /// Whether all tasks have to leave the node: a user drains it, or its machine shuts down.
   public static boolean isDrained(Node node) {
-    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN;
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN
+        || node.getStatus().getShuttingDown();
   }
 
   private boolean hasRuntime(Node node) {

@@ -7,6 +7,8 @@ import dev.skein.manager.restart.RestartDecision;
 import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -17,6 +19,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +33,8 @@ final class RollingSlots {
   private final List<Task> needless = new ArrayList<>();
   private final List<Task> replacements = new ArrayList<>();
   private final List<Task> ended = new ArrayList<>();
+  // Slots in which this revision ran until a drain or a shutdown of the machine stopped it.
+  private final Set<Slot> interrupted = new HashSet<>();
   private final boolean stopFirst;
   private int slotCount;
   private Instant changedAt = Instant.EPOCH;
@@ -62,6 +67,10 @@ final class RollingSlots {
       }
       if (isOfThisRevision(task) && TaskStates.isTerminal(task.getStatus().getState())) {
         ended.add(task);
+        if (task.hasRunningSince()
+            && task.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
+          interrupted.add(Slot.of(task));
+        }
       }
     }
     var filling = lineage.filling();
@@ -234,11 +243,25 @@ final class RollingSlots {
     if (task.hasRunningSince()
         || TaskStates.isTerminal(task.getStatus().getState())
         || task.getRestarts() > 0
+        || interrupted.contains(Slot.of(task))
         || Slot.of(task).isNowhere()) {
       return false;
     }
     var begun = Times.instant(task.getCreatedAt());
-    return isPast(rollout.deadline(begun.isBefore(since) ? since : begun));
+    return isPast(rollout.deadline(begun.isBefore(since) ? since : begun))
+        && isPast(rollout.deadline(upSince()));
+  }
+
+  /// Since when some node has been up; now if none is. No task can start while the only machine
+  /// reboots.
+  private Instant upSince() {
+    return state.nodes().values().stream()
+        .map(Node::getStatus)
+        .filter(node -> node.getState() != NodeState.NODE_STATE_DOWN && !node.getShuttingDown())
+        .map(node -> Times.instant(node.getSince()))
+        .map(time -> time.isAfter(now) ? Instant.EPOCH : time)
+        .min(Comparator.naturalOrder())
+        .orElse(now);
   }
 
   /// Whether the time has come; if not, records when the answers here change.

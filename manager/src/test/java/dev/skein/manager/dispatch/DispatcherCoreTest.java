@@ -193,6 +193,37 @@ final class DispatcherCoreTest {
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
   }
 
+  private static AgentMessage.Builder shutdown() {
+    return AgentMessage.newBuilder().setLeaving(Leaving.newBuilder().setShutdown(true));
+  }
+
+  @Test
+  void aNodeThatShutsDownIsUpWhileItsTasksStopAndDownAtOnceAfterwards() {
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    var session = world.open("n1");
+    world.receive(session, shutdown());
+    world.pass(PERIOD.multipliedBy(10), session);
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
+    assertThat(world.nodeOf("n1").getStatus().getShuttingDown()).isTrue();
+
+    world.closed(session, true);
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
+    assertThat(world.nodeOf("n1").getStatus().getMessage()).isEqualTo("the machine was shut down");
+
+    world.open("n1");
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_READY);
+    assertThat(world.nodeOf("n1").getStatus().getShuttingDown()).isFalse();
+  }
+
+  @Test
+  void amongOlderManagersANodeThatShutsDownIsDownAtOnce() {
+    world.receive(world.open("n1"), shutdown());
+
+    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
+    assertThat(world.nodeOf("n1").getStatus().getShuttingDown()).isFalse();
+  }
+
   @Test
   void aNodeThatComesBackIsReadyAgain() {
     world.closed(world.open("n1"), false);

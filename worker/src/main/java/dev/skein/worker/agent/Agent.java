@@ -28,10 +28,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -49,6 +51,8 @@ public final class Agent implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Agent.class);
   private static final int BATCH = 256;
   private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(5);
+  // Time to signal all tasks in turn, and to kill what is left of them.
+  private static final Duration STOP_MARGIN = Duration.ofMinutes(1);
   private static final Duration PERIOD_UNKNOWN = Duration.ofSeconds(1);
 
   private final AgentConfig config;
@@ -71,6 +75,7 @@ public final class Agent implements AutoCloseable {
   private final Thread loop;
   private final Thread heart;
   private final CompletableFuture<Void> quiet = new CompletableFuture<>();
+  private final CompletableFuture<Void> idle = new CompletableFuture<>();
   private NodeDescription description;
   private Instant connectAt;
   private boolean stopping;
@@ -211,12 +216,46 @@ public final class Agent implements AutoCloseable {
   /// @return completes when no task runs and the managers know it, or refuse this node; bound the
   ///     wait, because the managers may be unreachable
   public CompletableFuture<Void> stopAllTasks() {
+    stop(new AgentEvent.StopAll());
+    return quiet;
+  }
+
+  /// Stops every task because the machine shuts down, and waits until none runs. Then waits a
+  /// moment for the managers to know it, so that replacements can start.
+  ///
+  /// @return false if tasks have outlived their grace period and SIGKILL
+  public boolean shutDown() throws InterruptedException {
+    stop(new AgentEvent.ShutDown());
+    var grace =
+        tasks.values().stream()
+            .map(WorkerTask::stopGrace)
+            .max(Duration::compareTo)
+            .orElse(Duration.ZERO);
+    if (!await(idle, AgentCore.SHUTDOWN_DRAIN.plus(grace).plus(STOP_MARGIN))) {
+      return false;
+    }
+    if (isConnected() && !await(quiet, CLOSE_PATIENCE)) {
+      LOG.info("the managers have not confirmed that the tasks have ended");
+    }
+    return true;
+  }
+
+  private void stop(AgentEvent how) {
     post(
         () -> {
           stopping = true;
-          events.add(new AgentEvent.StopAll());
+          events.add(how);
         });
-    return quiet;
+  }
+
+  private static boolean await(CompletableFuture<Void> done, Duration limit)
+      throws InterruptedException {
+    try {
+      done.get(limit.toMillis(), TimeUnit.MILLISECONDS);
+      return true;
+    } catch (ExecutionException | TimeoutException e) {
+      return false;
+    }
   }
 
   /// The way to the manager that has this node's session, if one has.
@@ -282,8 +321,11 @@ public final class Agent implements AutoCloseable {
         if (session == null && !now.isBefore(connectAt)) {
           connect();
         }
-        if (stopping && core.isQuiet()) {
-          quiet.complete(null);
+        if (stopping && core.isIdle()) {
+          idle.complete(null);
+          if (core.isQuiet()) {
+            quiet.complete(null);
+          }
         }
       }
     } catch (InterruptedException e) {

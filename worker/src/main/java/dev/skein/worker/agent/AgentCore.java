@@ -17,6 +17,7 @@ import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatusReport;
 import dev.skein.proto.v1.TaskStatusUpdate;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -39,6 +40,10 @@ public final class AgentCore {
   /// are rejected.
   public static final int TASKS_MAX = 10_000;
 
+  /// How long a shutdown waits for the managers to take the tasks out of every mesh. Then the tasks
+  /// get their stop signals anyway.
+  public static final Duration SHUTDOWN_DRAIN = Duration.ofSeconds(5);
+
   private final TreeMap<String, WorkerTask> tasks = new TreeMap<>();
   private final Set<String> timed = new HashSet<>();
   private final StatusReports reports = new StatusReports();
@@ -47,6 +52,9 @@ public final class AgentCore {
   private boolean accepted;
   private boolean refused;
   private boolean stopping;
+  // What every session is told once the node stops its tasks.
+  private @Nullable Leaving leaving;
+  private @Nullable Instant drainedAt;
   private boolean takesLeaving;
   private boolean meshChanged;
   private String sessionId = "";
@@ -88,7 +96,8 @@ public final class AgentCore {
             .setDescription(description)
             .setAddr(addr)
             .setDispatcherSession(sessionId)
-            .setAppliedSequence(appliedSequence);
+            .setAppliedSequence(appliedSequence)
+            .setShutdown(leaving != null && leaving.getShutdown());
     for (var task : tasks.values()) {
       if (!task.gone()) {
         hello.addTasks(TaskStatusUpdate.newBuilder().setTaskId(task.id()).setStatus(task.status()));
@@ -114,6 +123,9 @@ public final class AgentCore {
   /// anything.
   public @Nullable Instant wakeAt() {
     var earliest = accepted ? reports.dueAt() : null;
+    if (drainedAt != null && (earliest == null || drainedAt.isBefore(earliest))) {
+      earliest = drainedAt;
+    }
     for (var id : timed) {
       var task = tasks.get(id);
       var due = task == null ? null : task.wakeAt();
@@ -131,8 +143,12 @@ public final class AgentCore {
 
   /// Whether no task runs here and the managers know it, or refuse this node.
   public boolean isQuiet() {
-    return (refused || reports.isEmpty())
-        && tasks.values().stream().allMatch(task -> TaskStates.isTerminal(task.state()));
+    return (refused || reports.isEmpty()) && isIdle();
+  }
+
+  /// Whether no task runs here.
+  public boolean isIdle() {
+    return tasks.values().stream().allMatch(AgentCore::isDead);
   }
 
   private void absorb(AgentEvent event, Instant now) {
@@ -165,17 +181,22 @@ public final class AgentCore {
       }
       case AgentEvent.Described(var description) -> unsent = description;
       case AgentEvent.StopAll() -> {
-        stopping = true;
-        if (accepted) {
-          sendLeaving();
-        }
+        leave(Leaving.getDefaultInstance());
+        stopAll(now);
+      }
+      case AgentEvent.ShutDown() -> {
+        leave(Leaving.newBuilder().setShutdown(true).build());
+        drainedAt = now.plus(SHUTDOWN_DRAIN);
         for (var task : List.copyOf(tasks.values())) {
-          stop(task, now);
-          // The mesh leaves with this node, so no report of drained connections will come.
-          ofTask(task.id(), new TaskEvent.Drained(), now);
+          if (!task.isStarted()) {
+            stop(task, now);
+          }
         }
       }
       case AgentEvent.Tick() -> {
+        if (drainedAt != null && !now.isBefore(drainedAt)) {
+          stopAll(now);
+        }
         for (var id : List.copyOf(timed)) {
           var task = tasks.get(id);
           var due = task == null ? null : task.wakeAt();
@@ -226,14 +247,28 @@ public final class AgentCore {
     takesLeaving = message.getTakesLeaving();
     var period = message.getHeartbeatPeriod();
     effects.add(new AgentEffect.SessionReady(sessionId, Times.duration(period)));
-    if (stopping) {
-      sendLeaving();
+    sendLeaving();
+  }
+
+  private void leave(Leaving how) {
+    stopping = true;
+    leaving = how;
+    sendLeaving();
+  }
+
+  /// Signals every task without waiting for other nodes' meshes.
+  private void stopAll(Instant now) {
+    drainedAt = null;
+    for (var task : List.copyOf(tasks.values())) {
+      stop(task, now);
+      ofTask(task.id(), new TaskEvent.Drained(), now);
     }
+    meshChanged |= mesh.drain(tasks.keySet());
   }
 
   private void sendLeaving() {
-    if (takesLeaving) {
-      send(AgentMessage.newBuilder().setLeaving(Leaving.getDefaultInstance()).build());
+    if (accepted && takesLeaving && leaving != null) {
+      send(AgentMessage.newBuilder().setLeaving(leaving).build());
     }
   }
 

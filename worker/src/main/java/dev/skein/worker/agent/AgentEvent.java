@@ -34,6 +34,9 @@ public sealed interface AgentEvent {
   /// The node leaves the cluster: stop every task.
   record StopAll() implements AgentEvent {}
 
+  /// The machine shuts down: have the managers withdraw every task, and stop those that they don't.
+  record ShutDown() implements AgentEvent {}
+
   /// Time has passed.
   record Tick() implements AgentEvent {}
 }

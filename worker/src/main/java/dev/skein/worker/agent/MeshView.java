@@ -56,6 +56,23 @@ final class MeshView {
     return update;
   }
 
+  /// Marks endpoints as draining until the managers say otherwise. Returns whether there were any.
+  boolean drain(Set<String> taskIds) {
+    var any = false;
+    for (var entry : services.entrySet()) {
+      var service = entry.getValue().toBuilder();
+      for (var endpoint : service.getEndpointsBuilderList()) {
+        if (taskIds.contains(endpoint.getTaskId())) {
+          endpoint.setDraining(true);
+          any = true;
+        }
+      }
+      entry.setValue(service.build());
+    }
+    refreshDraining();
+    return any;
+  }
+
   private void refreshDraining() {
     draining.clear();
     for (var service : services.values()) {

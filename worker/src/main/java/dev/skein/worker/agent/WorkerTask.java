@@ -138,7 +138,7 @@ public record WorkerTask(
     return new WorkerTask(assignment, newer, desired, operation, held, drained, due, gone, health);
   }
 
-  WorkerTask withDesired(TaskState newer) {
+  public WorkerTask withDesired(TaskState newer) {
     return new WorkerTask(assignment, status, newer, operation, held, drained, due, gone, health);
   }
 

@@ -21,6 +21,7 @@ import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatusAck;
 import dev.skein.proto.v1.TaskStatusUpdate;
+import dev.skein.proto.v1.TasksDrained;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -330,6 +331,53 @@ final class AgentCoreTest {
     acknowledgeAll();
     acknowledgeAll();
     assertThat(core.isQuiet()).isTrue();
+  }
+
+  private boolean signalled() {
+    return effects.stream()
+        .anyMatch(
+            effect -> effect instanceof AgentEffect.Run(_, var what) && what == TaskEffect.STOP);
+  }
+
+  @Test
+  void aShutdownSignalsATaskOnceTheManagersHaveTakenItOutOfTheMesh() {
+    accepted("one");
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));
+    run("t1");
+
+    on(new AgentEvent.ShutDown());
+    assertThat(sent().getLast().getLeaving().getShutdown()).isTrue();
+    assertThat(core.hello(NodeDescription.getDefaultInstance(), "10.0.0.1").getShutdown()).isTrue();
+    assertThat(signalled()).isFalse();
+
+    var withdrawn = task("t1").toBuilder();
+    withdrawn.getTaskBuilder().setDesiredState(TASK_STATE_SHUTDOWN);
+    assignments(Assignments.Type.TYPE_INCREMENTAL, 1, withdrawn.build());
+    manager(DispatcherMessage.newBuilder().setDrained(TasksDrained.newBuilder().addTaskIds("t1")));
+    assertThat(signalled()).isTrue();
+  }
+
+  @Test
+  void aShutdownWithoutManagersStopsTasksAnywayAndNoneCountsAsComplete() {
+    accepted("one");
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));
+    run("t1");
+    var web = MeshService.newBuilder().addEndpoints(MeshEndpoint.newBuilder().setTaskId("t1"));
+    manager(DispatcherMessage.newBuilder().setMesh(MeshUpdate.newBuilder().addServices(web)));
+    on(new AgentEvent.Disconnected());
+
+    on(new AgentEvent.ShutDown());
+    var due = NOW.plus(AgentCore.SHUTDOWN_DRAIN);
+    assertThat(core.wakeAt()).isEqualTo(due);
+    effects.addAll(core.on(new AgentEvent.Tick(), due));
+    assertThat(signalled()).isTrue();
+    web.getEndpointsBuilder(0).setDraining(true);
+    assertThat(effects).contains(new AgentEffect.ApplyMesh(List.of(web.build())));
+    assertThat(core.isIdle()).isFalse();
+
+    on(new AgentEvent.OfTask("t1", new TaskEvent.Exited(0, "")));
+    assertThat(stateOf("t1")).isEqualTo(TASK_STATE_SHUTDOWN);
+    assertThat(core.isIdle()).isTrue();
   }
 
   @Test

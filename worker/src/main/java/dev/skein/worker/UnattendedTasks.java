@@ -1,0 +1,51 @@
+package dev.skein.worker;
+
+import dev.skein.proto.v1.TaskState;
+import dev.skein.worker.agent.FileJournal;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.HashMap;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/// The tasks of a node on which no worker runs, such as a locked manager.
+public final class UnattendedTasks {
+
+  private UnattendedTasks() {}
+
+  /// Stops every task and one-off container by its signal and grace period, and waits for the ends.
+  /// The next worker reports these tasks as shut down, whatever their exit codes.
+  ///
+  /// @param directory the worker's
+  /// @return false if some are left
+  public static boolean stop(Path directory, String daemonId, InstantSource clock)
+      throws IOException {
+    var stops = new HashMap<String, CompletableFuture<Exit>>();
+    try (var runtimes = Runtimes.open(directory, daemonId, List.of(), clock);
+        var journal = FileJournal.open(directory.resolve(WorkerNode.JOURNAL))) {
+      for (var runtime : runtimes.all()) {
+        var adopted = runtime.adopt().values();
+        // Only this list has the one-off containers.
+        for (RunningTask task :
+            runtime.equals(runtimes.containers())
+                ? runtimes.containers().access().all()
+                : adopted) {
+          if (!task.exit().isDone()) {
+            stops.put(task.id(), runtime.stop(task.id(), null, task.spec().stopGrace()));
+          }
+        }
+      }
+      for (var task : journal.read().tasks()) {
+        if (stops.containsKey(task.id()) && !task.isUnwanted()) {
+          journal.saveTask(task.withDesired(TaskState.TASK_STATE_SHUTDOWN));
+        }
+      }
+      return CompletableFuture.allOf(stops.values().toArray(CompletableFuture<?>[]::new))
+          .handle((_, failure) -> failure == null)
+          .join();
+    }
+  }
+}

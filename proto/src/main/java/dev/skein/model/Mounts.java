@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 /// What mounts and volumes mean, and which are valid. Managers check a service's mounts; nodes
@@ -20,6 +21,7 @@ public final class Mounts {
   private static final int PATH_CHARS_MAX = 4_095;
   private static final int MODE_MAX = 07777;
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}");
+  private static final Pattern FLAG = Pattern.compile("pass(?:word)?2?=(?:[^,]++|,,)*+|[^,]+");
   private static final List<String> OPTIONS = List.of("type", "device", "o");
   private static final List<String> PROPAGATIONS =
       List.of("rprivate", "private", "rshared", "shared", "rslave", "slave");
@@ -38,10 +40,9 @@ public final class Mounts {
     return flags(options).contains("bind") || flags(options).contains("rbind");
   }
 
-  /// The words of the driver option `o`.
+  /// The words of the driver option `o`. In a password, two commas stand for one, and stay two.
   public static List<String> flags(Map<String, String> options) {
-    var flags = options.getOrDefault("o", "");
-    return flags.isEmpty() ? List.of() : List.of(flags.split(",", -1));
+    return FLAG.matcher(options.getOrDefault("o", "")).results().map(MatchResult::group).toList();
   }
 
   /// Whether a volume may have this name, which is then safe as a file's name.

@@ -4,17 +4,33 @@ import dev.skein.model.Mounts;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.URLDecoder;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /// Something to mount, in the words of mount(8).
 ///
 /// @param type `bind` if `device` is a path of the node
 public record FileSystemSource(String type, String device, List<String> options) {
 
-  private static final String ADDRESS = "addr=";
+  private static final List<String> CIFS = List.of("cifs", "smb3");
+  private static final List<String> NFS = List.of("nfs", "nfs4");
+  private static final Pattern ADDRESS = Pattern.compile("(addr|ip|mountaddr)=(.+)");
+
+  /// `//SERVER/SHARE`, with either slash, and `SERVER:/EXPORT`.
+  private static final Pattern SHARE = Pattern.compile("[/\\\\]{2}([^/\\\\]+)[/\\\\].*");
+
+  private static final Pattern EXPORT = Pattern.compile("([^/]+):/.*");
+
+  /// Looks up a server's name.
+  interface Resolver {
+    InetAddress resolve(String name) throws UnknownHostException;
+  }
 
   /// Copies the list.
   public FileSystemSource {
@@ -23,6 +39,10 @@ public record FileSystemSource(String type, String device, List<String> options)
 
   /// Where a volume's content is. Looks up its server's name, which the kernel can't.
   public static FileSystemSource of(Volume volume) throws IOException {
+    return of(volume, InetAddress::getByName);
+  }
+
+  static FileSystemSource of(Volume volume, Resolver resolver) throws IOException {
     var given = volume.getOptionsMap();
     if (given.isEmpty()) {
       return new FileSystemSource("bind", volume.getMountpoint(), List.of("rbind"));
@@ -39,14 +59,55 @@ public record FileSystemSource(String type, String device, List<String> options)
       }
       return new FileSystemSource("bind", device, Mounts.flags(given));
     }
+    var type = given.getOrDefault("type", "");
     var options = new ArrayList<String>();
+    var addressed = false;
     for (var flag : Mounts.flags(given)) {
-      options.add(
-          flag.startsWith(ADDRESS)
-              ? ADDRESS + InetAddress.getByName(flag.substring(ADDRESS.length())).getHostAddress()
-              : flag);
+      var server = ADDRESS.matcher(flag);
+      if (server.matches()) {
+        options.add(server.group(1) + "=" + address(volume, server.group(2), resolver));
+        addressed |= !server.group(1).equals("mountaddr");
+      } else {
+        options.add(flag);
+      }
     }
-    return new FileSystemSource(given.getOrDefault("type", ""), device, options);
+    var named = (CIFS.contains(type) ? SHARE : EXPORT).matcher(device);
+    if (!addressed && (CIFS.contains(type) || NFS.contains(type)) && named.matches()) {
+      var server = named.group(1);
+      var address = address(volume, server, resolver);
+      options.add("addr=" + address);
+      // Docker reads a share as a URL, but only if it has to look up the server.
+      if (CIFS.contains(type) && !server.equals(address)) {
+        device = unescaped(device);
+      }
+    }
+    return new FileSystemSource(type, device, options);
+  }
+
+  private static String address(Volume volume, String server, Resolver resolver)
+      throws IOException {
+    var failure = "volume " + volume.getName() + ": ";
+    if (server.contains("@")) {
+      throw new IOException(failure + "give the login in the option o, not with the server's name");
+    }
+    if (server.matches("([^:]+|\\[.*]):\\d+")) {
+      throw new IOException(failure + "give the port of " + server + " as port= in the option o");
+    }
+    try {
+      return resolver.resolve(server).getHostAddress();
+    } catch (UnknownHostException e) {
+      throw new IOException(
+          failure + "the name of its server, " + server + ", does not resolve on this node", e);
+    }
+  }
+
+  private static String unescaped(String device) {
+    try {
+      return URLDecoder.decode(device.replace("+", "%2B"), StandardCharsets.UTF_8);
+    } catch (IllegalArgumentException e) {
+      // The percent sign belongs to the name.
+      return device;
+    }
   }
 
   /// Whether `device` is a path of the node.
@@ -54,19 +115,26 @@ public record FileSystemSource(String type, String device, List<String> options)
     return type.equals("bind");
   }
 
-  /// The command that mounts it, or gives up after a minute.
-  List<String> mountCommand(Path point) {
-    // The newer system calls take only 256 bytes for an option.
-    var command = new ArrayList<>(List.of("env", "LIBMOUNT_FORCE_MOUNT2=always"));
-    command.addAll(List.of("timeout", "-s", "KILL", "60", "mount", "-n", "-i", "-t", type));
+  /// The process that mounts it, or gives up after a minute.
+  ProcessBuilder mounting(Path point) throws IOException {
+    var builder = CIFS.contains(type) ? MountCall.process(this, point) : mountProgram(point);
+    builder.command().addAll(0, List.of("timeout", "-s", "KILL", "60"));
+    return builder;
+  }
+
+  private ProcessBuilder mountProgram(Path point) {
+    var builder = new ProcessBuilder("mount", "-n", "-i", "-t", type);
+    var command = builder.command();
     command.addAll(List.of("-o", options.isEmpty() ? "defaults" : String.join(",", options)));
     command.addAll(List.of("--source", device, "--target", point.toString()));
-    return command;
+    // The newer system calls take only 256 bytes for an option.
+    builder.environment().put("LIBMOUNT_FORCE_MOUNT2", "always");
+    return builder;
   }
 
   /// Leaves out the options, which may hold a password.
   @Override
   public String toString() {
-    return device + " (" + type + ")";
+    return device.replaceFirst("^([/\\\\]{2})[^/\\\\]*@", "$1") + " (" + type + ")";
   }
 }

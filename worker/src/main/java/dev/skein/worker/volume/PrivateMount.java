@@ -20,8 +20,8 @@ final class PrivateMount implements AutoCloseable {
   /// @param point an empty directory, which stays empty for all others
   /// @param base where relative paths in the options begin
   PrivateMount(FileSystemSource source, Path point, Path base) throws IOException {
-    var builder = new ProcessBuilder("unshare", "--mount", "sh", "-c", SCRIPT, "sh");
-    builder.command().addAll(source.mountCommand(point));
+    var builder = source.mounting(point);
+    builder.command().addAll(0, List.of("unshare", "--mount", "sh", "-c", SCRIPT, "sh"));
     holder = builder.directory(base.toFile()).redirectErrorStream(true).start();
     root = Path.of("/proc/" + holder.pid() + "/root" + point.toRealPath());
     var said = new StringBuilder();

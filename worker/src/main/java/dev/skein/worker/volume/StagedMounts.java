@@ -37,7 +37,7 @@ public final class StagedMounts implements AutoCloseable {
     // Open to root only.
     stages.add(Files.createTempDirectory(BASE, prefix));
     var point = Files.createDirectory(point(stages.getLast()));
-    Tools.run("cannot mount " + source, source.mountCommand(point));
+    Tools.run("cannot mount " + source, source.mounting(point));
     var options = new ArrayList<>(List.of("bind", "private"));
     source.options().stream().filter(KEPT_FLAGS::contains).forEach(options::add);
     return new FileSystemSource("bind", point.toString(), options);

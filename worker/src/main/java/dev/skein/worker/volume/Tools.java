@@ -10,7 +10,11 @@ final class Tools {
 
   /// @param failure begins the exception's message; the program's first line follows
   static void run(String failure, List<String> command) throws IOException {
-    var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    run(failure, new ProcessBuilder(command));
+  }
+
+  static void run(String failure, ProcessBuilder program) throws IOException {
+    var process = program.redirectErrorStream(true).start();
     try (var output = process.inputReader(StandardCharsets.UTF_8)) {
       var complaint = output.lines().reduce((first, _) -> first).orElse("no answer");
       if (process.onExit().join().exitValue() != 0) {

@@ -1,21 +1,13 @@
 package dev.skein.cli.client;
 
-import java.io.ByteArrayInputStream;
+import dev.skein.model.KeyFiles;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.nio.file.FileSystemException;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.KeyStore;
-import java.security.PrivateKey;
 import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
-import java.security.spec.PKCS8EncodedKeySpec;
-import java.util.Base64;
-import java.util.Collection;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
@@ -31,7 +23,9 @@ final class TlsConnector {
     SSLContext context;
     try {
       context = context(files);
-    } catch (GeneralSecurityException e) {
+    } catch (FileSystemException e) {
+      throw e;
+    } catch (IOException | GeneralSecurityException e) {
       throw new IOException("cannot use the TLS files: " + e.getMessage(), e);
     }
     Socket plain = new Socket();
@@ -62,16 +56,16 @@ final class TlsConnector {
     own.load(null, null);
     own.setKeyEntry(
         "client",
-        privateKey(files.key()),
+        KeyFiles.privateKey(files.key()),
         new char[0],
-        certificates(files.cert()).toArray(Certificate[]::new));
+        KeyFiles.certificates(files.cert()).toArray(Certificate[]::new));
     KeyManagerFactory keys = KeyManagerFactory.getInstance("PKIX");
     keys.init(own, new char[0]);
 
     KeyStore trusted = KeyStore.getInstance("PKCS12");
     trusted.load(null, null);
     int count = 0;
-    for (Certificate authority : certificates(files.ca())) {
+    for (Certificate authority : KeyFiles.certificates(files.ca())) {
       trusted.setCertificateEntry("ca" + count++, authority);
     }
     TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
@@ -80,34 +74,5 @@ final class TlsConnector {
     SSLContext context = SSLContext.getInstance("TLSv1.3");
     context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
     return context;
-  }
-
-  private static Collection<? extends Certificate> certificates(Path file)
-      throws IOException, GeneralSecurityException {
-    Collection<? extends Certificate> read =
-        CertificateFactory.getInstance("X.509")
-            .generateCertificates(new ByteArrayInputStream(Files.readAllBytes(file)));
-    if (read.isEmpty()) {
-      throw new GeneralSecurityException(file + " holds no certificate");
-    }
-    return read;
-  }
-
-  private static PrivateKey privateKey(Path file) throws IOException, GeneralSecurityException {
-    String pem = Files.readString(file, StandardCharsets.US_ASCII);
-    String begin = "-----BEGIN PRIVATE KEY-----";
-    int from = pem.indexOf(begin);
-    int to = pem.indexOf("-----END PRIVATE KEY-----");
-    if (from < 0 || to < from) {
-      throw new GeneralSecurityException(
-          file + " holds no PKCS#8 private key (convert it: openssl pkcs8 -topk8 -nocrypt)");
-    }
-    byte[] der = Base64.getMimeDecoder().decode(pem.substring(from + begin.length(), to));
-    PKCS8EncodedKeySpec spec = new PKCS8EncodedKeySpec(der);
-    try {
-      return KeyFactory.getInstance("EC").generatePrivate(spec);
-    } catch (GeneralSecurityException notElliptic) {
-      return KeyFactory.getInstance("RSA").generatePrivate(spec);
-    }
   }
 }

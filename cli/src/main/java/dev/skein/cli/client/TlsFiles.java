@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param ca certificates of the authorities that may sign the daemon's certificate
 /// @param cert the client's certificate, with its chain
-/// @param key the client's private key, PKCS#8
+/// @param key the client's private key
 public record TlsFiles(Path ca, Path cert, Path key) {
   /// The files from the flags, else from `SKEIN_CERT_PATH` (`ca.pem`, `cert.pem`, `key.pem`); null
   /// for plain TCP.

@@ -36,6 +36,7 @@
     <dnsjava.version>3.6.5</dnsjava.version>
     <grpc.version>1.83.0</grpc.version>
     <gson.version>2.13.2</gson.version>
+    <httpclient.version>5.6.4</httpclient.version>
     <jspecify.version>1.0.1</jspecify.version>
     <netty.version>4.2.17.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
@@ -166,6 +167,11 @@
         <groupId>dnsjava</groupId>
         <artifactId>dnsjava</artifactId>
         <version>${dnsjava.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.httpcomponents.client5</groupId>
+        <artifactId>httpclient5</artifactId>
+        <version>${httpclient.version}</version>
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>

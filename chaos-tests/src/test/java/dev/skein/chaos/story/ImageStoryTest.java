@@ -133,7 +133,7 @@ class ImageStoryTest {
   void aPinnedServiceIgnoresItsTagAndTheRegistry() throws Exception {
     var first = pinned();
     push("second");
-    var calls = registry.log().lines().filter(line -> line.contains("\"Java/")).count();
+    var calls = registry.log().lines().filter(line -> line.contains("\"skein\"")).count();
     manager.ok(
         "service",
         "update",
@@ -145,7 +145,7 @@ class ImageStoryTest {
         "app");
     awaitRunning(2);
     assertThat(pinned()).isEqualTo(first);
-    assertThat(registry.log().lines().filter(line -> line.contains("\"Java/")).count())
+    assertThat(registry.log().lines().filter(line -> line.contains("\"skein\"")).count())
         .isPositive()
         .isEqualTo(calls);
   }

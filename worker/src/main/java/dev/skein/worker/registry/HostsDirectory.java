@@ -1,18 +1,18 @@
 package dev.skein.worker.registry;
 
 import dev.skein.model.ImageName;
+import dev.skein.model.KeyFiles;
+import dev.skein.model.TextFile;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
-import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
@@ -107,7 +107,7 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
   }
 
   private List<RegistryHost> configured(Path file) throws IOException, GeneralSecurityException {
-    var toml = Toml.parse(file);
+    var toml = Toml.parse(TextFile.read(file));
     if (toml.hasErrors()) {
       throw new IOException("it is not TOML at " + toml.errors().getFirst().position());
     }
@@ -173,7 +173,7 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
   }
 
   /// @param client the files of a certificate and of its key, one file with both, or none
-  private @Nullable SSLSocketFactory tls(
+  private @Nullable SSLContext tls(
       URI api, List<String> authorities, List<String> client, boolean verified)
       throws IOException, GeneralSecurityException {
     if (api.getScheme().equals("http") && authorities.isEmpty() && client.isEmpty() && verified) {
@@ -190,10 +190,10 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
     }
     if (!client.isEmpty()) {
       tls.keyManager(
-          directory.resolve(client.getFirst()).toFile(),
-          directory.resolve(client.getLast()).toFile());
+          KeyFiles.privateKey(directory.resolve(client.getLast())),
+          KeyFiles.certificates(directory.resolve(client.getFirst())));
     }
-    return ((JdkSslContext) tls.build()).context().getSocketFactory();
+    return ((JdkSslContext) tls.build()).context();
   }
 
   /// The JDK's authorities, the node's, and those in the files.
@@ -205,25 +205,16 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
         new ArrayList<>(
             List.of(((X509TrustManager) system.getTrustManagers()[0]).getAcceptedIssuers()));
     try {
-      trusted.addAll(Files.exists(bundle) ? certificates(bundle) : List.of());
-    } catch (IOException | GeneralSecurityException e) {
+      trusted.addAll(Files.exists(bundle) ? KeyFiles.certificates(bundle) : List.of());
+    } catch (IOException e) {
       LOG.warn("the authorities in {} are not used: {}", bundle, e.getMessage());
     }
     for (var file : files) {
       if (!Files.isReadable(directory.resolve(file))) {
         throw new IOException("there is no file " + file);
       }
-      trusted.addAll(certificates(directory.resolve(file)));
+      trusted.addAll(KeyFiles.certificates(directory.resolve(file)));
     }
     return trusted;
-  }
-
-  private static List<X509Certificate> certificates(Path file)
-      throws IOException, GeneralSecurityException {
-    return CertificateFactory.getInstance("X.509")
-        .generateCertificates(new ByteArrayInputStream(Files.readAllBytes(file)))
-        .stream()
-        .map(X509Certificate.class::cast)
-        .toList();
   }
 }

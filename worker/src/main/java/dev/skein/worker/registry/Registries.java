@@ -6,10 +6,12 @@ import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
+import dev.skein.model.TextFile;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +35,9 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
   ///
   /// @param logins asked each time that the registry wants a login; after them the node's own is
   ///     tried, then none
-  public Registry open(ImageName image, Supplier<List<RegistryAuth>> logins) throws IOException {
+  /// @param patience how long one request may pause in all for a registry that is overloaded
+  public Registry open(ImageName image, Supplier<List<RegistryAuth>> logins, Duration patience)
+      throws IOException {
     return new Registry(
         image,
         hosts(image).stream()
@@ -44,7 +48,8 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
                         image,
                         new Proxies(environment),
                         () -> candidates(host, image, logins)))
-            .toList());
+            .toList(),
+        patience);
   }
 
   private List<RegistryAuth> candidates(
@@ -59,7 +64,7 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
   ///
   /// @param address of the registry, as `docker login` takes it
   /// @throws RegistryException if the registry refuses it
-  public void login(String address, RegistryAuth auth) throws IOException {
+  public void login(String address, RegistryAuth auth, Duration patience) throws IOException {
     var name = ImageName.hostOf(address);
     if (!ImageName.isValid(name + "/image")) {
       throw new IllegalArgumentException(
@@ -71,9 +76,10 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
             .filter(each -> !each.mirror())
             .findFirst()
             .orElseThrow(() -> new IOException("this node asks only mirrors of " + name));
-    new HostClient(host, registry, new Proxies(environment), () -> List.of(auth))
-        .ask("GET", "/", 0)
-        .close();
+    var client = new HostClient(host, registry, new Proxies(environment), () -> List.of(auth));
+    try (var opened = new Registry(registry, List.of(client), patience)) {
+      opened.checkLogin();
+    }
   }
 
   private List<RegistryHost> hosts(ImageName image) throws IOException {
@@ -87,7 +93,7 @@ public record Registries(Path dockerConfig, Map<String, String> environment) {
   private RegistryAuth own(String host) {
     try {
       if (Files.exists(dockerConfig)
-          && JsonParser.parseString(Files.readString(dockerConfig)).getAsJsonObject().get("auths")
+          && JsonParser.parseString(TextFile.read(dockerConfig)).getAsJsonObject().get("auths")
               instanceof JsonObject logins) {
         for (var entry : logins.entrySet()) {
           if (ImageName.hostOf(entry.getKey()).equals(host)

@@ -4,106 +4,228 @@ import dev.skein.model.ImageName;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
-import java.net.HttpURLConnection;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One repository of a registry, by the protocol that Docker's and OCI's registries share. Safe for
-/// any thread; its calls block, but not on a registry that has fallen silent.
-public final class Registry {
+/// One repository of a registry, by the protocol that Docker's and OCI's registries share. It
+/// repeats a request that finds the registry overloaded or is broken off. Safe for any thread; its
+/// calls block, but not on a registry that has fallen silent.
+public final class Registry implements AutoCloseable {
+
+  /// The media types of indexes and manifests.
+  public static final List<String> MANIFEST_TYPES =
+      List.of(
+          "application/vnd.oci.image.index.v1+json",
+          "application/vnd.oci.image.manifest.v1+json",
+          "application/vnd.docker.distribution.manifest.list.v2+json",
+          "application/vnd.docker.distribution.manifest.v2+json");
+
+  /// As many as containerd makes for one request.
+  static final int ATTEMPTS = 5;
 
   /// Docker's limit for a manifest; configurations of images get the same.
   static final int DOCUMENT_BYTES_MAX = 4 << 20;
 
+  private static final Map<String, String> MANIFESTS =
+      Map.of("Accept", String.join(",", MANIFEST_TYPES));
+  private static final Map<String, String> ANYTHING = Map.of("Accept", "*/*");
   private static final Logger LOG = LoggerFactory.getLogger(Registry.class);
 
   private final ImageName image;
   private final List<HostClient> hosts;
+  private final Duration patience;
+  private final CountDownLatch closed = new CountDownLatch(1);
 
   /// The host that answered last. It is asked first, so that a dead mirror costs its time once.
   private volatile int preferred;
 
-  Registry(ImageName image, List<HostClient> hosts) {
+  /// @param patience limits the sum of one request's pauses
+  Registry(ImageName image, List<HostClient> hosts, Duration patience) {
     this.image = image;
     this.hosts = hosts;
+    this.patience = patience;
   }
 
-  /// An answer whose body is to be read and closed.
-  ///
-  /// @param offset of the body's first byte in the whole
-  public record Answer(HttpURLConnection connection, InputStream body, long offset)
-      implements AutoCloseable {
-
-    public String header(String name) {
-      var value = connection.getHeaderField(name);
-      return value == null ? "" : value;
-    }
-
-    /// The body, which must be a small document.
-    public byte[] document() throws IOException {
-      var bytes = body.readNBytes(DOCUMENT_BYTES_MAX + 1);
-      if (bytes.length > DOCUMENT_BYTES_MAX) {
-        throw new IOException(
-            connection.getURL() + " is longer than the limit of " + DOCUMENT_BYTES_MAX + " bytes");
-      }
-      return bytes;
-    }
-
-    @Override
-    public void close() throws IOException {
-      body.close();
-    }
+  /// Takes a small document as it came.
+  public interface Reader<T> {
+    /// Checks and converts the document.
+    ///
+    /// @param type the media type that the registry names, or ""
+    T read(byte[] bytes, String type) throws IOException;
   }
 
   /// The digest that the image's tag has now, or "" when the registry does not tell without sending
   /// the manifest.
   public String currentDigest() throws IOException {
-    try (var answer = ask("HEAD", "/manifests/" + image.reference(), 0)) {
-      return answer.header("Docker-Content-Digest");
+    var path = manifestPath(image.reference());
+    return ask(
+        capability(image.reference()),
+        host -> {
+          try {
+            return digest(host.ask("HEAD", path, MANIFESTS));
+          } catch (RegistryException e) {
+            if (e.mayBeForMethod()) {
+              return digest(host.ask("GET", path, MANIFESTS));
+            }
+            throw e;
+          }
+        });
+  }
+
+  private static String digest(Answer answer) {
+    answer.discard();
+    return answer.header("Docker-Content-Digest");
+  }
+
+  /// The manifest or index of a tag or digest. If the reader refuses it, the next host is asked.
+  public <T> T manifest(String reference, Reader<T> reader) throws IOException {
+    return ask(
+        capability(reference),
+        host -> read(host.ask("GET", manifestPath(reference), MANIFESTS), reader));
+  }
+
+  /// An image's configuration. If the reader refuses it, the next host is asked.
+  public <T> T config(String digest, Reader<T> reader) throws IOException {
+    return ask("pull", host -> read(host.ask("GET", blobPath(digest), ANYTHING), reader));
+  }
+
+  private static <T> T read(Answer answer, Reader<T> reader) throws IOException {
+    return reader.read(
+        answer.document(DOCUMENT_BYTES_MAX), answer.header("Content-Type").split(";", 2)[0]);
+  }
+
+  /// A layer from `offset` on.
+  public InputStream layer(String digest, long offset) throws IOException {
+    var headers =
+        offset == 0 ? ANYTHING : Map.of("Accept", "*/*", "Range", "bytes=" + offset + "-");
+    var answer = ask("pull", host -> host.ask("GET", blobPath(digest), headers));
+    try {
+      var body = answer.body();
+      body.skipNBytes(answer.status() == 206 ? 0 : offset);
+      return body;
+    } catch (IOException e) {
+      answer.close();
+      throw e;
     }
   }
 
-  /// The manifest or index of a tag or digest.
-  public Answer manifest(String reference) throws IOException {
-    return ask("GET", "/manifests/" + reference, 0);
+  /// Returns if the registry accepts the login.
+  void checkLogin() throws IOException {
+    ask(hosts, host -> host.ask("GET", "/", ANYTHING)).close();
   }
 
-  /// A configuration or layer from `offset` on, or from an earlier one: see [Answer#offset].
-  public Answer blob(String digest, long offset) throws IOException {
-    return ask("GET", "/blobs/" + digest, offset);
+  private String manifestPath(String reference) {
+    return "/" + image.repository() + "/manifests/" + reference;
   }
 
-  /// Asks the hosts in turn. If all fail, a refusal tells more than a host that is away.
-  private Answer ask(String method, String path, long offset) throws IOException {
-    // A digest has a colon, and a tag has none.
-    var capability = path.contains(":") ? "pull" : "resolve";
-    var failure =
-        new IOException(
-            "hosts.toml gives no host of " + image.host() + " the capability " + capability);
-    var first = preferred;
-    for (var i = 0; i < hosts.size() && !Thread.currentThread().isInterrupted(); i++) {
-      var index = (first + i) % hosts.size();
-      var client = hosts.get(index);
-      if (client.host().capabilities().contains(capability)) {
-        try {
-          var answer = client.ask(method, "/" + image.repository() + path, offset);
+  private String blobPath(String digest) {
+    return "/" + image.repository() + "/blobs/" + digest;
+  }
+
+  /// A digest has a colon, and a tag has none.
+  private static String capability(String reference) {
+    return reference.contains(":") ? "pull" : "resolve";
+  }
+
+  private interface Question<T> {
+    T ask(HostClient host) throws IOException;
+  }
+
+  private <T> T ask(String capability, Question<T> question) throws IOException {
+    var able = new ArrayList<>(hosts);
+    Collections.rotate(able, -preferred);
+    able.removeIf(client -> !client.host().capabilities().contains(capability));
+    if (able.isEmpty()) {
+      throw new IOException(
+          "hosts.toml gives no host of " + image.host() + " the capability " + capability);
+    }
+    return ask(
+        able,
+        host -> {
+          var answer = question.ask(host);
           if (capability.equals("pull")) {
-            preferred = index;
+            preferred = hosts.indexOf(host);
           }
           return answer;
-        } catch (IOException e) {
-          if (hosts.size() > 1) {
-            LOG.info("{} from {}: {}", image, client.host().api(), e.getMessage());
+        });
+  }
+
+  /// A host that may answer after a pause.
+  ///
+  /// @param due in pauses since the first attempt
+  private record Retry(HostClient host, int attempt, Duration due) {}
+
+  /// Asks the hosts in turn, and then again those that may recover, each when its pause is over.
+  /// If all fail, a refusal tells more than a host that is away.
+  private <T> T ask(List<HostClient> able, Question<T> question) throws IOException {
+    var waiting = new ArrayList<Retry>();
+    able.forEach(host -> waiting.add(new Retry(host, 1, Duration.ZERO)));
+    var paused = Duration.ZERO;
+    var failure = new IOException("no host of " + image.host() + " was asked");
+    while (!waiting.isEmpty()) {
+      var next = waiting.removeFirst();
+      pause(next.due.minus(paused));
+      paused = next.due;
+      try {
+        return question.ask(next.host);
+      } catch (IOException e) {
+        var last = e;
+        if (e instanceof RegistryException refusal
+            ? refusal.isTemporary()
+            : Transport.isBrokenOff(e)) {
+          var pause = pauseAfter(e, next.attempt);
+          if (next.attempt == ATTEMPTS) {
+            last = new RegistryException(e, "gave up after " + ATTEMPTS + " attempts");
+          } else if (paused.plus(pause).compareTo(patience) > 0) {
+            last = new RegistryException(e, "try again in " + pause.toSeconds() + " s");
+          } else {
+            LOG.info("{}: {}; trying again in {} s", image, e.getMessage(), pause.toSeconds());
+            waiting.add(new Retry(next.host, next.attempt + 1, paused.plus(pause)));
+            waiting.sort(Comparator.comparing(Retry::due));
+            continue;
           }
-          if (e instanceof RegistryException || !(failure instanceof RegistryException)) {
-            failure = e;
-          }
+        }
+        if (hosts.size() > 1) {
+          LOG.info("{} from {}: {}", image, next.host.host().api(), last.getMessage());
+        }
+        if (last instanceof RegistryException || !(failure instanceof RegistryException)) {
+          failure = last;
         }
       }
     }
-    throw Thread.currentThread().isInterrupted()
-        ? new InterruptedIOException("interrupted while asking for " + image)
-        : failure;
+    pause(Duration.ZERO);
+    throw failure;
+  }
+
+  private static Duration pauseAfter(IOException failure, int attempt) {
+    var asked = failure instanceof RegistryException refusal ? refusal.retryAfter() : null;
+    return asked == null ? Duration.ofSeconds(attempt) : asked;
+  }
+
+  /// Throws if the caller has lost interest, however short the pause.
+  private void pause(Duration length) throws InterruptedIOException {
+    try {
+      if (!closed.await(length.toMillis(), TimeUnit.MILLISECONDS)) {
+        return;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    throw new InterruptedIOException("interrupted while asking for " + image);
+  }
+
+  /// Closes the connections.
+  @Override
+  public void close() {
+    closed.countDown();
+    hosts.forEach(HostClient::close);
   }
 }

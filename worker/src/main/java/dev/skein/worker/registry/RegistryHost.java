@@ -3,7 +3,8 @@ package dev.skein.worker.registry;
 import java.net.URI;
 import java.util.List;
 import java.util.Map;
-import javax.net.ssl.SSLSocketFactory;
+import java.util.TreeMap;
+import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /// One place where a registry's images are: the registry itself, or a mirror.
@@ -19,5 +20,15 @@ record RegistryHost(
     boolean mirror,
     List<String> capabilities,
     Map<String, String> headers,
-    @Nullable SSLSocketFactory tls,
-    boolean verified) {}
+    @Nullable SSLContext tls,
+    boolean verified) {
+
+  /// A new map with the headers for an address. They may hold a login, so other servers get none.
+  Map<String, String> headersFor(URI address) {
+    var all = new TreeMap<String, String>(String.CASE_INSENSITIVE_ORDER);
+    if (Answer.isSameServer(api, address)) {
+      all.putAll(headers);
+    }
+    return all;
+  }
+}

@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -30,7 +31,7 @@ class ProxiesTest {
       var proxies = new Proxies(Map.of("HTTPS_PROXY", "http://127.0.0.1:" + proxy.getLocalPort()));
       var registry =
           new Registries(Path.of("/nonexistent"), proxies.environment())
-              .open(ImageName.parse("registry.test/image"), List::of);
+              .open(ImageName.parse("registry.test/image"), List::of, Duration.ZERO);
 
       assertThatThrownBy(registry::currentDigest).isInstanceOf(IOException.class);
       assertThat(heard.get(60, TimeUnit.SECONDS)).startsWith("CONNECT registry.test:443 HTTP/1.1");

@@ -12,6 +12,7 @@ import dev.skein.worker.sandbox.Server;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -56,15 +57,17 @@ class RegistriesTest {
   }
 
   private String digest(String host, RegistryAuth... logins) throws IOException {
-    return new Registries(
-            certs.resolve("none.json"),
-            Map.of(
-                Registries.DIRECTORIES_VARIABLE,
-                certs.toString(),
-                "SSL_CERT_FILE",
-                certs.resolve("node.crt").toString()))
-        .open(ImageName.parse(host + "/app:1"), () -> List.of(logins))
-        .currentDigest();
+    try (var registry =
+        new Registries(
+                certs.resolve("none.json"),
+                Map.of(
+                    Registries.DIRECTORIES_VARIABLE,
+                    certs.toString(),
+                    "SSL_CERT_FILE",
+                    certs.resolve("node.crt").toString()))
+            .open(ImageName.parse(host + "/app:1"), () -> List.of(logins), Duration.ZERO)) {
+      return registry.currentDigest();
+    }
   }
 
   @Test

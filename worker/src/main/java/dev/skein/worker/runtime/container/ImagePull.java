@@ -1,10 +1,12 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.protobuf.Empty;
+import dev.skein.containerd.AddResourceRequest;
 import dev.skein.containerd.ApplyRequest;
 import dev.skein.containerd.ApplyResponse;
 import dev.skein.containerd.CommitSnapshotRequest;
 import dev.skein.containerd.Descriptor;
+import dev.skein.containerd.LeaseResource;
 import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.PrepareSnapshotRequest;
 import dev.skein.containerd.SnapshotRequest;
@@ -13,7 +15,6 @@ import dev.skein.worker.registry.Registry;
 import dev.skein.worker.registry.RegistryException;
 import io.grpc.Status;
 import java.io.IOException;
-import java.io.InputStream;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ final class ImagePull {
   private final Semaphore downloads = new Semaphore(DOWNLOADS_MAX, true);
 
   /// @param containerd under a lease of the pull's own
-  /// @param id tells this pull from all others
+  /// @param id of that lease
   ImagePull(
       Containerd containerd,
       String id,
@@ -80,14 +81,16 @@ final class ImagePull {
     var remote = new RemoteImage(name, registry);
     var top = remote.top();
     progress.accept("pulling " + name);
-    var manifest = remote.manifest(top);
+    var path = remote.path(top);
+    var manifest = path.getLast();
     var config = remote.config(manifest);
     var chain = Manifests.chain(config.json(), name);
     unpack(Manifests.layers(manifest.json(), name), Manifests.unpacked(config.json(), name), chain);
     store(config, SNAPSHOT, chain.getLast());
-    store(manifest, REFERENCE, config.descriptor().getDigest());
-    if (Manifests.isIndex(top.json())) {
-      store(top, REFERENCE, manifest.descriptor().getDigest());
+    var referent = config;
+    for (var document : path.reversed()) {
+      store(document, REFERENCE, referent.descriptor().getDigest());
+      referent = document;
     }
     return top.descriptor();
   }
@@ -120,7 +123,7 @@ final class ImagePull {
               .formatted(name, packed.size(), unpacked.size()));
     }
     var first = chain.size();
-    while (first > 0 && !exists(chain.get(first - 1))) {
+    while (first > 0 && !keep(chain.get(first - 1))) {
       first--;
     }
     var meter = new PullMeter(packed, first, clock, progress);
@@ -147,7 +150,14 @@ final class ImagePull {
     }
   }
 
-  private boolean exists(String snapshot) throws ContainerdException {
+  /// Adds a snapshot to the pull's lease, and returns whether it exists. The lease also keeps the
+  /// snapshots below it, and one that another pull makes later.
+  private boolean keep(String snapshot) throws ContainerdException {
+    var resource =
+        LeaseResource.newBuilder().setId(snapshot).setType("snapshots/" + Containerd.SNAPSHOTTER);
+    containerd.run(
+        "leases.v1.Leases/AddResource",
+        AddResourceRequest.newBuilder().setId(id).setResource(resource).build());
     try {
       containerd.run("snapshots.v1.Snapshots/Stat", snapshot(snapshot));
       return true;
@@ -187,7 +197,7 @@ final class ImagePull {
           content.write(
               layer,
               Map.of(),
-              offset -> from(layer, offset),
+              offset -> registry.layer(layer.getDigest(), offset),
               count -> loaded.accept(here.addAndGet(count)));
           loaded.accept(layer.getSize());
           return;
@@ -196,10 +206,9 @@ final class ImagePull {
         } catch (IOException e) {
           failures = here.get() > furthest ? 0 : failures + 1;
           furthest = Math.max(furthest, here.get());
-          var hopeless =
-              e instanceof RegistryException refusal
-                  && (refusal.isDenied() || refusal.isNotFound());
-          if (hopeless || failures == ATTEMPTS || Thread.currentThread().isInterrupted()) {
+          if (e instanceof RegistryException
+              || failures == ATTEMPTS
+              || Thread.currentThread().isInterrupted()) {
             throw e;
           }
           LOG.info("{}: {}; going on at byte {}", name, e.getMessage(), here);
@@ -209,12 +218,6 @@ final class ImagePull {
     } finally {
       downloads.release();
     }
-  }
-
-  private InputStream from(Descriptor layer, long offset) throws IOException {
-    var answer = registry.blob(layer.getDigest(), offset);
-    answer.body().skipNBytes(offset - answer.offset());
-    return answer.body();
   }
 
   private void apply(Descriptor packed, String unpacked, List<String> chain, int index)

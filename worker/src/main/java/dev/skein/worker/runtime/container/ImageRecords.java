@@ -90,17 +90,39 @@ final class ImageRecords {
     var document = documents.get(digest);
     if (document == null) {
       var content = new ContentStore(containerd);
-      var manifest = content.read(digest);
-      if (Manifests.isIndex(manifest)) {
-        manifest = content.read(Manifests.choose(manifest, name).getDigest());
-      }
-      document = content.read(Manifests.config(manifest, name).getDigest());
+      document = content.read(Manifests.config(manifest(content, name, digest), name).getDigest());
       if (documents.size() >= CACHED_MAX) {
         documents.clear();
       }
       documents.put(digest, document);
     }
     return document;
+  }
+
+  /// The manifest for this machine. A pull keeps only the indexes that lead to it.
+  private static JsonObject manifest(ContentStore content, ImageName name, String digest)
+      throws IOException {
+    var top = content.read(digest);
+    var missing = new ArrayList<ContainerdException>();
+    var search =
+        new IndexSearch(
+            name,
+            inner -> {
+              try {
+                return content.read(inner);
+              } catch (ContainerdException e) {
+                if (!e.isNotFound()) {
+                  throw e;
+                }
+                missing.add(e);
+                return null;
+              }
+            });
+    var path = search.path(top);
+    if (path == null) {
+      throw missing.isEmpty() ? search.mismatch() : missing.getFirst();
+    }
+    return path.isEmpty() ? top : content.read(path.getLast());
   }
 
   /// The image as its files in containerd tell; null when something of it is missing.

@@ -43,6 +43,9 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   /// A user waits for the lookup of a digest, and can do without it.
   private static final Duration RESOLVE_LIMIT = Duration.ofSeconds(15);
+  /// The part of that time that a request may pause for a registry that is overloaded.
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
+
   private static final int LINES_MAX = 16;
 
   private final ContainerRuntime runtime;
@@ -182,9 +185,10 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
         caller,
         () -> {
           var name = ImageName.parse(request.getName());
-          return new RemoteImage(
-                  name, runtime.registries().open(name, () -> List.of(request.getAuth())))
-              .resolve();
+          try (var registry =
+              runtime.registries().open(name, () -> List.of(request.getAuth()), PATIENCE)) {
+            return new RemoteImage(name, registry).resolve();
+          }
         });
   }
 
@@ -193,7 +197,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
     askRegistry(
         caller,
         () -> {
-          runtime.registries().login(request.getName(), request.getAuth());
+          runtime.registries().login(request.getName(), request.getAuth(), PATIENCE);
           return RegistryLoginResponse.getDefaultInstance();
         });
   }

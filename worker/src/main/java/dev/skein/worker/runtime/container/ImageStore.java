@@ -33,6 +33,9 @@ final class ImageStore {
   /// A pull that a killed daemon left behind: containerd removes what it had stored.
   private static final Duration LEASE = Duration.ofHours(24);
 
+  /// How long one request may pause in all. Registries limit rates by the second or the minute.
+  private static final Duration PATIENCE = Duration.ofMinutes(2);
+
   private final Containerd containerd;
   private final ImageRecords records;
   private final Registries registries;
@@ -141,13 +144,15 @@ final class ImageStore {
     if (here != null && !name.digest().isEmpty()) {
       return here;
     }
-    var registry =
-        registries.open(name, () -> waiters.stream().map(each -> each.login.get()).toList());
-    if (here != null && registry.currentDigest().equals(here.id())) {
-      return here;
+    try (var registry =
+        registries.open(
+            name, () -> waiters.stream().map(each -> each.login.get()).toList(), PATIENCE)) {
+      if (here != null && registry.currentDigest().equals(here.id())) {
+        return here;
+      }
+      return pull(
+          name, registry, progress -> waiters.forEach(each -> each.progress.accept(progress)));
     }
-    return pull(
-        name, registry, progress -> waiters.forEach(each -> each.progress.accept(progress)));
   }
 
   private Image pull(ImageName name, Registry registry, Consumer<String> progress)

@@ -10,8 +10,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeMap;
-import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// Reads the documents that an image consists of. Each method throws [IOException] when something
 /// is missing that must be there, as the documents come from anybody.
@@ -19,14 +18,6 @@ final class Manifests {
 
   /// Linux mounts no more layers on one another.
   private static final int LAYERS_MAX = 128;
-
-  /// This machine's, in the words of images.
-  private static final String ARCHITECTURE =
-      switch (System.getProperty("os.arch", "")) {
-        case "x86_64" -> "amd64";
-        case "aarch64" -> "arm64";
-        default -> System.getProperty("os.arch", "");
-      };
 
   private Manifests() {}
 
@@ -49,72 +40,51 @@ final class Manifests {
     return document.has("manifests");
   }
 
-  /// The manifest for this machine.
-  static Descriptor choose(JsonObject index, ImageName image) throws IOException {
+  /// What an index lists.
+  ///
+  /// @param platform null if the index names none
+  /// @param variant of the platform's processor, or ""
+  record Entry(Descriptor descriptor, @Nullable Platform platform, String variant) {
+    boolean isIndex() {
+      var type = descriptor.getMediaType();
+      return type.endsWith(".index.v1+json") || type.endsWith(".list.v2+json");
+    }
+  }
+
+  /// The entries of an index, without attestations.
+  static List<Entry> entries(JsonObject index, ImageName image) throws IOException {
     return read(
         image,
         () -> {
-          var offered = new TreeSet<String>();
-          var unnamed = new ArrayList<JsonElement>();
-          var byVariant = new TreeMap<String, JsonElement>();
+          var entries = new ArrayList<Entry>();
           for (var each : index.getAsJsonArray("manifests")) {
-            var platform = each.getAsJsonObject().getAsJsonObject("platform");
-            if (platform == null) {
-              unnamed.add(each);
-              continue;
+            var described =
+                each.getAsJsonObject().get("platform") instanceof JsonObject named
+                    ? named
+                    : new JsonObject();
+            var platform = platform(described, image);
+            var variant =
+                described.get("variant") instanceof JsonPrimitive text ? text.getAsString() : "";
+            // Attestations are listed as images for an unknown system.
+            if (platform == null || !platform.getOs().equals("unknown")) {
+              entries.add(new Entry(descriptor(each), platform, variant));
             }
-            var os = platform.get("os").getAsString();
-            var architecture = platform.get("architecture").getAsString();
-            if (os.equals("linux") && architecture.equals(ARCHITECTURE)) {
-              byVariant.putIfAbsent(
-                  platform.get("variant") instanceof JsonPrimitive variant
-                      ? variant.getAsString()
-                      : "",
-                  each);
-            }
-            offered.add(os + "/" + architecture);
           }
-          if (!byVariant.isEmpty()) {
-            // The lowest runs on every processor; amd64/v3, for example, needs AVX2.
-            return descriptor(byVariant.firstEntry().getValue());
-          }
-          if (!unnamed.isEmpty()) {
-            // An index need not name platforms.
-            return descriptor(unnamed.getFirst());
-          }
-          offered.remove("unknown/unknown");
-          throw new IOException(
-              "%s has nothing for linux/%s; it is made for %s"
-                  .formatted(image, ARCHITECTURE, String.join(", ", offered)));
+          return entries;
         });
   }
 
-  /// The platforms of an index or of a configuration; none if a part of it runs anywhere.
-  static List<Platform> platforms(JsonObject document, ImageName image) throws IOException {
-    return read(
-        image,
-        () -> {
-          var described =
-              isIndex(document)
-                  ? document.getAsJsonArray("manifests").asList().stream()
-                      .map(each -> each.getAsJsonObject().getAsJsonObject("platform"))
-                      .toList()
-                  : List.of(document);
-          if (described.stream().anyMatch(each -> each == null || !each.has("os"))) {
-            return List.of();
-          }
-          return described.stream()
-              .map(
-                  each ->
-                      Platform.newBuilder()
-                          .setOs(each.get("os").getAsString())
-                          .setArchitecture(each.get("architecture").getAsString())
-                          .build())
-              // Attestations are listed as images for an unknown system.
-              .filter(platform -> !platform.getOs().equals("unknown"))
-              .distinct()
-              .toList();
-        });
+  /// The platform that a configuration or an index's entry names, or null.
+  static @Nullable Platform platform(JsonObject described, ImageName image) throws IOException {
+    return described.has("os")
+        ? read(
+            image,
+            () ->
+                Platform.newBuilder()
+                    .setOs(described.get("os").getAsString())
+                    .setArchitecture(described.get("architecture").getAsString())
+                    .build())
+        : null;
   }
 
   static Descriptor config(JsonObject manifest, ImageName image) throws IOException {

@@ -1,12 +1,16 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.skein.containerd.Descriptor;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.registry.Registry;
 import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.stream.Stream;
 
 /// The documents of an image at its registry.
 record RemoteImage(ImageName name, Registry registry) {
@@ -18,52 +22,67 @@ record RemoteImage(ImageName name, Registry registry) {
     return manifest(name.reference(), name.digest());
   }
 
-  /// The manifest for this machine.
-  Document manifest(Document top) throws IOException {
-    if (!Manifests.isIndex(top.json)) {
-      return top;
+  /// The documents from `top` down to the manifest for this machine.
+  List<Document> path(Document top) throws IOException {
+    var read = new HashMap<String, Document>();
+    var search =
+        new IndexSearch(
+            name,
+            digest -> {
+              var document = manifest(digest, digest);
+              read.put(digest, document);
+              return document.json;
+            });
+    var digests = search.path(top.json);
+    if (digests == null) {
+      throw search.mismatch();
     }
-    var chosen = Manifests.choose(top.json, name).getDigest();
-    return manifest(chosen, chosen);
+    return Stream.concat(Stream.of(top), digests.stream().map(read::get)).toList();
   }
 
   /// @param digest that it must have, or "" for any
   private Document manifest(String reference, String digest) throws IOException {
-    try (var answer = registry.manifest(reference)) {
-      return document(answer, answer.header("Content-Type").split(";", 2)[0], digest);
-    }
+    return registry.manifest(reference, (bytes, type) -> document(bytes, type, digest));
   }
 
-  private Document document(Registry.Answer answer, String type, String expected)
-      throws IOException {
-    var bytes = answer.document();
+  private Document document(byte[] bytes, String type, String expected) throws IOException {
     var digest = ContentStore.digest(bytes);
     if (!expected.isEmpty() && !expected.equals(digest)) {
       throw new IOException(
           "%s sent %s with the wrong content: its digest is %s".formatted(name, expected, digest));
     }
+    var json = ContentStore.parse(bytes, name.toString());
     var descriptor =
-        Descriptor.newBuilder().setMediaType(type).setDigest(digest).setSize(bytes.length).build();
-    return new Document(
-        ByteString.copyFrom(bytes), ContentStore.parse(bytes, name.toString()), descriptor);
+        Descriptor.newBuilder().setMediaType(type).setDigest(digest).setSize(bytes.length);
+    // A plain file server does not know the type.
+    if (!Registry.MANIFEST_TYPES.contains(type)
+        && json.get("mediaType") instanceof JsonPrimitive own) {
+      descriptor.setMediaType(own.getAsString());
+    }
+    return new Document(ByteString.copyFrom(bytes), json, descriptor.build());
   }
 
   Document config(Document manifest) throws IOException {
     var wanted = Manifests.config(manifest.json, name);
-    try (var answer = registry.blob(wanted.getDigest(), 0)) {
-      return document(answer, wanted.getMediaType(), wanted.getDigest());
-    }
+    return registry.config(
+        wanted.getDigest(),
+        (bytes, _) -> document(bytes, wanted.getMediaType(), wanted.getDigest()));
   }
 
   /// The image's digest and platforms.
   ResolvedImage resolve() throws IOException {
     var top = top();
+    var platforms =
+        Manifests.isIndex(top.json)
+            ? new IndexSearch(name, digest -> manifest(digest, digest).json).platforms(top.json)
+            : Stream.ofNullable(Manifests.platform(config(top).json, name))
+                .filter(platform -> !platform.getOs().equals("unknown"))
+                .toList();
     return ResolvedImage.newBuilder()
         .setMediaType(top.descriptor.getMediaType())
         .setDigest(top.descriptor.getDigest())
         .setSize(top.descriptor.getSize())
-        .addAllPlatforms(
-            Manifests.platforms(Manifests.isIndex(top.json) ? top.json : config(top).json, name))
+        .addAllPlatforms(platforms)
         .build();
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,11 +9,18 @@ import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,6 +30,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -164,6 +173,80 @@ class ImagePullTest {
   }
 
   @Test
+  void anIndexWithinAnIndexIsPulledAndSurvivesGarbageCollection() throws Exception {
+    var inner = lab.registry.push("nested", "in", Map.of("Cmd", List.of("echo", "in")), layers());
+    var image = wrapped(ImageName.parse(inner));
+    assertThat(says("nested", image)).containsExactly("in");
+
+    // Without the cache of the runtime's own records.
+    try (var containerd = Containerd.at(lab.containerd.socket(), "skein-" + lab.daemonId)) {
+      var records = new ImageRecords(containerd);
+      var name = ImageName.parse(image);
+      assertThat(records.unpacked(name, requireNonNull(records.stored(name)).getDigest()))
+          .isNotNull();
+    }
+  }
+
+  /// Pushes an index whose only entry is the image's index, and returns its name.
+  private static String wrapped(ImageName inner) throws Exception {
+    ResolvedImage entry;
+    try (var registry = lab.runtime().registries().open(inner, List::of, Duration.ZERO)) {
+      entry = new RemoteImage(inner, registry).resolve();
+    }
+    var index =
+        """
+        {"schemaVersion": 2, "mediaType": "%1$s",
+         "manifests": [{"mediaType": "%1$s", "digest": "%2$s", "size": %3$d}]}
+        """
+            .formatted(entry.getMediaType(), entry.getDigest(), entry.getSize());
+    var to =
+        URI.create("http://%s/v2/%s/manifests/out".formatted(inner.host(), inner.repository()));
+    var put =
+        HttpRequest.newBuilder(to)
+            .header("Content-Type", entry.getMediaType())
+            .PUT(BodyPublishers.ofString(index));
+    try (var client = HttpClient.newHttpClient()) {
+      assertThat(client.send(put.build(), BodyHandlers.discarding()).statusCode()).isEqualTo(201);
+    }
+    return inner.host() + "/" + inner.repository() + ":out";
+  }
+
+  @Test
+  void aPullKeepsTheLayersThatItReusesWhileTheirImageIsRemoved() throws Exception {
+    var packed = new ArrayList<java.nio.file.Path>();
+    for (var name : List.of("lower", "upper")) {
+      var files = Files.createDirectories(lab.directory.resolve(name));
+      Files.writeString(files.resolve(name), name);
+      packed.add(lab.pack(files, name));
+    }
+    var store = lab.runtime().images();
+    var base = lab.registry.push("base", "1", Map.of(), packed.subList(0, 1));
+    var names = pulledNames(base);
+    var derived = ImageName.parse(lab.registry.push("derived", "1", Map.of(), packed));
+    // The first report of layers comes after the look at what is here, and before any unpacking.
+    Consumer<String> removal =
+        progress -> {
+          try {
+            for (var name : progress.contains("layers") ? names : List.<ImageName>of()) {
+              store.records().delete(name);
+            }
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        };
+
+    store.current(derived, new ImageStore.Waiter(() -> RegistryAuths.NONE, removal));
+
+    assertThat(store.local(base)).isNull();
+    assertThat(store.local(derived.toString())).isNotNull();
+  }
+
+  private static List<ImageName> pulledNames(String image) throws IOException {
+    lab.runtime().fetch("base", image, _ -> {});
+    return lab.runtime().images().records().find(image).orElseThrow().names();
+  }
+
+  @Test
   void aLayerThatIsNotWhatTheImageSaysIsRefused() throws Exception {
     var files = Files.createDirectories(lab.directory.resolve("forged"));
     Files.writeString(files.resolve("file"), "right");
@@ -242,8 +325,10 @@ class ImagePullTest {
           ImageName.parse(
               lab.image.replace(lab.registry.host(), "127.0.0.1:" + front.getAddress().getPort()));
       var login = RegistryAuth.newBuilder().setIdentityToken("private").build();
-      assertThat(lab.runtime().registries().open(name, () -> List.of(login)).currentDigest())
-          .startsWith("sha256:");
+      try (var opened =
+          lab.runtime().registries().open(name, () -> List.of(login), Duration.ZERO)) {
+        assertThat(opened.currentDigest()).startsWith("sha256:");
+      }
       assertThat(registry.asked).doesNotContain("private");
     } finally {
       front.stop(0);

@@ -51,6 +51,13 @@ public record ProcessTree(String mark, @Nullable ProcessId main) {
     return !stopped.isEmpty();
   }
 
+  /// Ends the tree's processes from the leaves up, so that their parents reap them. Call it before
+  /// [#kill] in a container: orphans go to its first process, which seldom reaps them. Gives up
+  /// after about two seconds.
+  public void unwind() throws IOException {
+    new Unwinding(this).run();
+  }
+
   /// The live processes of the tree.
   List<ProcessStat> members() throws IOException {
     // Processes older than the main one can't belong to the task, so most of the machine need not

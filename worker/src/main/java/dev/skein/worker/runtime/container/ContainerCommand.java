@@ -163,7 +163,9 @@ final class ContainerCommand implements UserCommand {
   @Override
   public void kill() throws IOException {
     if (!ended) {
-      new ProcessTree(mark(process.getExecId()), null).kill();
+      var tree = new ProcessTree(mark(process.getExecId()), null);
+      tree.unwind();
+      tree.kill();
       try {
         engine.kill(process, Signal.KILL, false);
       } catch (ContainerdException e) {

@@ -42,6 +42,7 @@ final class JoinedProcess {
     var cutter = Thread.ofVirtual().name("probe-output").start(() -> keepShort(output));
     try {
       engine.join(process, spec, output);
+      var tree = new ProcessTree(mark, null);
       var timedOut = false;
       var code = Exit.LOST_CODE;
       try {
@@ -52,11 +53,12 @@ final class JoinedProcess {
           throw e;
         }
         timedOut = true;
+        tree.unwind();
         engine.kill(process, Signal.KILL, false);
         engine.await(process, TaskRuntime.KILL_TIMEOUT);
       } finally {
         // Also what a command that has ended left behind: each probe would add to it.
-        new ProcessTree(mark, null).kill();
+        tree.kill();
         engine.leave(process);
       }
       return new Execution(code, timedOut, beginning(output));

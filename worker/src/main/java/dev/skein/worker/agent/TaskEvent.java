@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +57,18 @@ public sealed interface TaskEvent {
   /// All its processes have ended, by themselves or because it was stopped.
   ///
   /// @param reason details beyond the exit code, for the user; "" when there are none
-  record Exited(int code, String reason) implements TaskEvent {}
+  /// @param oomKilled whether the kernel killed one of its processes for lack of memory
+  record Exited(int code, String reason, boolean oomKilled) implements TaskEvent {
+
+    /// The end of a task that had enough memory.
+    public Exited(int code, String reason) {
+      this(code, reason, false);
+    }
+
+    static Exited of(Exit exit) {
+      return new Exited(exit.code(), exit.success() ? "" : exit.message(), exit.oomKilled());
+    }
+  }
 
   /// A probe of its health ended.
   ///

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.WorkerTask.Operation;
+import dev.skein.worker.runtime.Exit;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -249,18 +250,22 @@ public final class TaskMachine {
                 .setContainerStatus(
                     task.status().getContainerStatus().toBuilder().setExitCode(exit.code()))
                 .build());
+    var memory = exit.oomKilled() ? Exit.OUT_OF_MEMORY : "";
     if (task.isUnwanted()) {
-      return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now);
+      return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", memory, now);
     }
     if (task.isUnhealthy()) {
       var health = task.status().getHealth();
       var reason =
-          "unhealthy: the health check failed %d times in a row: %s"
-              .formatted(health.getFailingStreak(), health.getOutput());
+          "unhealthy: %sthe health check failed %d times in a row: %s"
+              .formatted(
+                  exit.oomKilled() ? memory + "; " : "",
+                  health.getFailingStreak(),
+                  health.getOutput());
       return move(withCode, TaskState.TASK_STATE_FAILED, "unhealthy", reason, now);
     }
     return exit.code() == 0
-        ? move(withCode, TaskState.TASK_STATE_COMPLETE, "finished", "", now)
+        ? move(withCode, TaskState.TASK_STATE_COMPLETE, "finished", memory, now)
         : move(withCode, TaskState.TASK_STATE_FAILED, "started", exit.reason(), now);
   }
 

@@ -296,7 +296,7 @@ final class TaskRunner {
 
   private void ended(String taskId, Exit exit) {
     detach(taskId);
-    events.accept(taskId, new TaskEvent.Exited(exit.code(), exit.success() ? "" : exit.message()));
+    events.accept(taskId, TaskEvent.Exited.of(exit));
   }
 
   private void probe(WorkerTask task) {

@@ -24,6 +24,10 @@ public record Exit(
   /// The code of a killed process, used when the real code is unknown.
   public static final int LOST_CODE = 137;
 
+  /// Says that [#oomKilled] holds, where the exit code does not show it.
+  public static final String OUT_OF_MEMORY =
+      "the kernel killed a process of the task: out of memory";
+
   private static final int SIGNAL_BASE = 128;
   private static final int MAX_SIGNAL = 64;
 
@@ -34,7 +38,7 @@ public record Exit(
             ? new Signal(code - SIGNAL_BASE)
             : null;
     var reason = oomKilled ? ", out of memory" : signal == null ? "" : ", " + signal.name();
-    var message = code == 0 ? "task: finished" : "task: non-zero exit (" + code + ")" + reason;
+    var message = (code == 0 ? "task: finished" : "task: non-zero exit (" + code + ")") + reason;
     return new Exit(code, signal, oomKilled, false, at, message);
   }
 

@@ -30,6 +30,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.worker.runtime.Exit;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -283,6 +284,20 @@ final class TaskMachineTest {
 
     assertThat(ended.state()).isEqualTo(TASK_STATE_SHUTDOWN);
     assertThat(ended.status().getContainerStatus().getExitCode()).isEqualTo(9);
+  }
+
+  @Test
+  void aChildThatRanOutOfMemoryIsMentionedHoweverTheTaskEnds() {
+    var exited = TaskEvent.Exited.of(Exit.of(0, true, NOW));
+    var running = published();
+
+    var complete = on(running, exited);
+    assertThat(complete.state()).isEqualTo(TASK_STATE_COMPLETE);
+    assertThat(complete.status().getErr()).contains("out of memory");
+    assertThat(on(on(running, desired(running, TASK_STATE_SHUTDOWN)), exited).status().getErr())
+        .contains("out of memory");
+    assertThat(on(running, TaskEvent.Exited.of(Exit.of(0, false, NOW))).status().getErr())
+        .isEmpty();
   }
 
   @Test

@@ -81,6 +81,12 @@ public interface TaskRuntime extends AutoCloseable {
   /// Reads the task's output. Throws [java.nio.file.NoSuchFileException] for an unknown task.
   LogReader logs(String taskId, LogOptions options) throws IOException;
 
+  /// What the user should know about tasks although they did not fail for it, by task id. Each
+  /// warning says what to do.
+  default Map<String, List<String>> warnings() throws IOException {
+    return Map.of();
+  }
+
   @Override
   void close();
 

@@ -30,6 +30,7 @@ import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.runtime.os.ProcFs;
 import dev.skein.worker.runtime.os.ProcessId;
 import dev.skein.worker.runtime.os.ProcessStat;
+import dev.skein.worker.runtime.os.ProcessWatcher;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.StagedMounts;
 import dev.skein.worker.volume.VolumeStore;
@@ -105,7 +106,8 @@ public final class ContainerRuntime implements TaskRuntime {
     engine = new Engine(sockets(config), "skein-" + daemonId);
     containment = Containments.detect(group(daemonId));
     logs = new LogKeeper(config.logs(), clock);
-    services = new ContainerTask.Services(engine, containment, logs, clock, closed);
+    services =
+        new ContainerTask.Services(engine, containment, logs, ProcessWatcher.open(), clock, closed);
     volumes = new VolumeStore(config.volumes(), clock);
     access = new ContainerAccess(this, services, tasks);
     leftovers = new Leftovers(tasksDirectory, services, volumes);
@@ -257,7 +259,8 @@ public final class ContainerRuntime implements TaskRuntime {
     var directory = directory(spec.id());
     var whole = OciSpec.merge(spec, ready.image);
     var log = services.follow(directory, spec);
-    try (var staged = new StagedMounts(daemonId)) {
+    try (var staged = new StagedMounts(daemonId);
+        var streams = new ContainerStreams()) {
       ready.mounts.stage(staged);
       var options = access.withSocket(OciSpec.options(whole));
       var cgroup = "/skein/" + group(daemonId) + "/" + spec.id();
@@ -265,10 +268,14 @@ public final class ContainerRuntime implements TaskRuntime {
       ready.mounts.apply(
           made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
-      var streams = ContainerTask.streams(directory, options.spec());
+      for (var warning : Confinement.cutLimits(options.spec())) {
+        log.say(warning);
+      }
+      var request = streams.open(directory, log, options.spec());
       var pid =
-          engine.create(spec.id(), ready.image.name(), made, streams.addAllRootfs(ready.files));
+          engine.create(spec.id(), ready.image.name(), made, request.addAllRootfs(ready.files));
       ready.mounts.verify(pid);
+      ContainerStreams.share(pid, options.spec());
       var main = ProcFs.stat(pid).map(ProcessStat::id).orElseGet(() -> new ProcessId(pid, 0));
       // With the ports that it has by now.
       new SpecFile(bootId, whole).write(directory.spec());
@@ -411,9 +418,19 @@ public final class ContainerRuntime implements TaskRuntime {
   }
 
   @Override
+  public Map<String, List<String>> warnings() throws IOException {
+    var warnings = new HashMap<String, List<String>>();
+    for (var task : tasks.values()) {
+      warnings.put(task.id(), task.warnings());
+    }
+    return warnings;
+  }
+
+  @Override
   public void close() {
     closed.set(true);
     engine.close();
+    services.watcher().close();
     logs.close();
     try {
       containment.tidy();

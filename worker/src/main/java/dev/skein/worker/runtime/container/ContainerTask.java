@@ -1,8 +1,6 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.containerd.CreateTaskRequest;
 import dev.skein.containerd.ProcessRequest;
-import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -10,20 +8,23 @@ import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.TaskWarnings;
 import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
-import dev.skein.worker.runtime.os.Pipe;
+import dev.skein.worker.runtime.oci.Confinement;
+import dev.skein.worker.runtime.os.ProcessWatcher;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +43,7 @@ final class ContainerTask {
   private final Instant startedAt;
   private final TaskLog log;
   private final Services services;
+  private final List<LogRelay> relays;
   private final CompletableFuture<Exit> exit = new CompletableFuture<>();
   private volatile boolean adopted;
 
@@ -52,6 +54,7 @@ final class ContainerTask {
       Engine engine,
       Containment containment,
       LogKeeper logs,
+      ProcessWatcher watcher,
       InstantSource clock,
       AtomicBoolean closed) {
 
@@ -74,6 +77,14 @@ final class ContainerTask {
     this.log = log;
     this.services = services;
     startedAt = directory.startedAt();
+    relays =
+        Stream.of(LogStream.values())
+            .map(stream -> new LogRelay(directory, log, stream))
+            .filter(LogRelay::exists)
+            .toList();
+    if (!relays.isEmpty()) {
+      log.markRelayed();
+    }
   }
 
   String id() {
@@ -92,6 +103,17 @@ final class ContainerTask {
     return exit;
   }
 
+  /// See [TaskRuntime#warnings].
+  List<String> warnings() throws IOException {
+    var warnings =
+        new ArrayList<>(TaskWarnings.of(id(), log, services.containment(), !exit.isDone()));
+    var options = spec.container();
+    if (options != null && !exit.isDone()) {
+      warnings.addAll(Confinement.cutLimits(options.spec()));
+    }
+    return warnings;
+  }
+
   /// The task's first process, as containerd knows it.
   ProcessRequest main() {
     return ProcessRequest.newBuilder().setContainerId(id()).build();
@@ -105,17 +127,6 @@ final class ContainerTask {
   /// As [#view], for frequent callers: each copy of the future would stay in memory until the end.
   RunningTask sharedView() {
     return new RunningTask(spec, pid, startedAt, exit);
-  }
-
-  /// A container's streams: its log's files, and a FIFO if it has a standard input.
-  static CreateTaskRequest.Builder streams(TaskDirectory directory, ContainerSpec spec)
-      throws IOException {
-    Files.deleteIfExists(directory.stdin());
-    return CreateTaskRequest.newBuilder()
-        .setTerminal(spec.getTty())
-        .setStdin(spec.getOpenStdin() ? Pipe.makeFifo(directory.stdin()).toString() : "")
-        .setStdout(directory.log().resolve(LogStream.STDOUT.fileName()).toString())
-        .setStderr(directory.log().resolve(LogStream.STDERR.fileName()).toString());
   }
 
   /// Takes over a container of an earlier daemon, which may have died before it started it.
@@ -161,6 +172,7 @@ final class ContainerTask {
   ///
   /// @param damage why it can't go on and is to be ended, or null
   void watch(@Nullable String damage) {
+    relays.forEach(relay -> relay.watch(services));
     Thread.ofVirtual()
         .name("container-" + id())
         .start(
@@ -179,6 +191,7 @@ final class ContainerTask {
         return false;
       }
       retire(how);
+      relays.forEach(LogRelay::awaitEnd);
       services.logs().end(log);
       exit.complete(how);
       return true;
@@ -190,7 +203,7 @@ final class ContainerTask {
     }
   }
 
-  /// Afterwards nothing of the container runs, and all that it wrote is in the log.
+  /// Afterwards nothing of the container runs, and all that it wrote has left the shim.
   private void retire(Exit how) throws IOException {
     if (how.lost()) {
       services.engine().retire(id());

@@ -52,6 +52,7 @@ public final class LogKeeper implements AutoCloseable {
   /// Polled logs, with the number of periods that they have been quiet.
   private final Map<TaskLog, Integer> polled = new ConcurrentHashMap<>();
 
+  private final FullDiskWatch fullDisk = new FullDiskWatch();
   private final CountDownLatch closing = new CountDownLatch(1);
   private final Thread thread;
 
@@ -154,6 +155,7 @@ public final class LogKeeper implements AutoCloseable {
         for (var log : polled.keySet()) {
           look(log);
         }
+        fullDisk.check(running, clock.instant());
         if (closing.await(NOTE_PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
           return;
         }

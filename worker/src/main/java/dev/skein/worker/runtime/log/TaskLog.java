@@ -1,7 +1,11 @@
 package dev.skein.worker.runtime.log;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.EnumMap;
 import java.util.Map;
@@ -17,17 +21,20 @@ public final class TaskLog {
   private static final long LOOK_AGAIN_MILLIS = 1000;
 
   private final Path directory;
+  private final Path lossFile;
   private final InstantSource clock;
   private final Map<LogStream, StreamLog> streams = new EnumMap<>(LogStream.class);
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changes = lock.newCondition();
   private long changeCount;
   private volatile boolean ended;
+  private volatile boolean relayed;
 
   TaskLog(Path directory, Path indexDirectory, LogPolicy policy, InstantSource clock)
       throws IOException {
     this.directory = directory;
     this.clock = clock;
+    lossFile = indexDirectory.resolve("lost");
     for (var stream : LogStream.values()) {
       streams.put(
           stream,
@@ -41,6 +48,32 @@ public final class TaskLog {
   /// The directory that the task writes to.
   Path directory() {
     return directory;
+  }
+
+  /// An empty file whose modification time says when output was last lost; missing if none was.
+  public Path lossFile() {
+    return lossFile;
+  }
+
+  /// Whether output was lost that recently, because the log could not be written.
+  public boolean lostOutputWithin(Duration time) {
+    var millis = lossFile.toFile().lastModified();
+    return millis > 0 && Instant.ofEpochMilli(millis).plus(time).isAfter(clock.instant());
+  }
+
+  /// Declares that a relay writes this log and reports its losses, so [FullDiskWatch] need not.
+  public void markRelayed() {
+    relayed = true;
+  }
+
+  boolean isRelayed() {
+    return relayed;
+  }
+
+  /// Adds a line of the daemon to the task's standard error.
+  public void say(String text) throws IOException {
+    Files.writeString(
+        stream(LogStream.STDERR).file(), "skein: " + text + "\n", StandardOpenOption.APPEND);
   }
 
   /// Opens a reader, which the caller must close.

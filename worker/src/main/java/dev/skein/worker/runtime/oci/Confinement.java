@@ -105,19 +105,40 @@ public final class Confinement {
   }
 
   private static JsonObject rlimit(Ulimit limit) {
-    // Linux refuses more than that, and "unlimited" too.
-    var most =
-        unsigned(
-            switch (limit.getName()) {
-              case "nofile" -> Host.openFilesMax();
-              case "memlock" -> Host.lockedMemoryMax();
-              default -> -1;
-            });
+    var most = most(limit);
     var json = new JsonObject();
     json.addProperty("type", "RLIMIT_" + limit.getName().toUpperCase(Locale.ROOT));
     json.addProperty("soft", unsigned(limit.getSoft()).min(most));
     json.addProperty("hard", unsigned(limit.getHard()).min(most));
     return json;
+  }
+
+  /// Linux refuses more than that, and "unlimited" too.
+  private static BigInteger most(Ulimit limit) {
+    return unsigned(
+        switch (limit.getName()) {
+          case "nofile" -> Host.openFilesMax();
+          case "memlock" -> Host.lockedMemoryMax();
+          default -> -1;
+        });
+  }
+
+  /// A warning for each ulimit that this node can't grant in full.
+  public static List<String> cutLimits(ContainerSpec container) {
+    return container.getUlimitsList().stream()
+        .filter(limit -> unsigned(limit.getHard()).compareTo(most(limit)) > 0)
+        .map(
+            limit ->
+                "ulimit %s=%d:%d was cut to %s, the most that this node allows. Ask for less, or %s."
+                    .formatted(
+                        limit.getName(),
+                        limit.getSoft(),
+                        limit.getHard(),
+                        most(limit),
+                        Host.CAPABILITIES.contains("CAP_SYS_RESOURCE")
+                            ? "raise the sysctl fs.nr_open"
+                            : "raise the hard limit of the daemon and of containerd"))
+        .toList();
   }
 
   private static BigInteger unsigned(long number) {

@@ -390,6 +390,15 @@ public final class ProcessRuntime implements TaskRuntime {
   }
 
   @Override
+  public Map<String, List<String>> warnings() throws IOException {
+    var warnings = new HashMap<String, List<String>>();
+    for (var task : tasks.values()) {
+      warnings.put(task.id(), task.warnings());
+    }
+    return warnings;
+  }
+
+  @Override
   public void close() {
     closed.set(true);
     watcher.close();

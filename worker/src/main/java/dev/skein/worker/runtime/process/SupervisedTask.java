@@ -5,6 +5,7 @@ import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.TaskWarnings;
 import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.TaskLog;
@@ -14,6 +15,7 @@ import dev.skein.worker.runtime.os.ProcessWatcher;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -97,6 +99,11 @@ final class SupervisedTask {
 
   CompletableFuture<Exit> exit() {
     return exit;
+  }
+
+  /// See [TaskRuntime#warnings].
+  List<String> warnings() throws IOException {
+    return TaskWarnings.of(id(), log, services.containment(), !exit.isDone());
   }
 
   @Nullable ProcessId main() {

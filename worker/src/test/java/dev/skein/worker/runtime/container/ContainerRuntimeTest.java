@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -16,7 +18,10 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -164,6 +169,17 @@ class ContainerRuntimeTest {
     assertThat(exit.oomKilled()).isTrue();
     assertThat(exit.message()).contains("out of memory");
 
+    var script = "tail /dev/zero; echo on; until [ -e /go ]; do sleep 0.01; done";
+    var parent =
+        lab.run(ContainerLab.task("parent", lab.image, "sh", "-c", script).withLimits(limits));
+    lab.awaitLine("parent", "on");
+    assertThat(lab.runtime().warnings().get("parent"))
+        .singleElement()
+        .asString()
+        .contains("out of memory");
+    Files.createFile(lab.root("parent").resolve("go"));
+    assertThat(ContainerLab.exitOf(parent).message()).isEqualTo("task: finished, out of memory");
+
     var running =
         ContainerLab.task("limited", lab.image, "sh", "-c", "echo up; exec sleep 1000")
             .withLimits(limits);
@@ -190,6 +206,32 @@ class ContainerRuntimeTest {
     assertThat(slow.output()).isEqualTo("said");
     // Nor does its child go on.
     ContainerLab.await(() -> lab.runtime().usage("host").processes() == 1);
+  }
+
+  @Test
+  void aCommandThatTimesOutLeavesNoZombiesAndDoesNotGoOn() throws Exception {
+    // sleep reaps no orphans.
+    var task = lab.run(ContainerLab.task("no-reaper", lab.image, "sleep", "1000"));
+    var scripts =
+        List.of(
+            "sleep 900 || touch /went-on",
+            "sleep 900 | cat; touch /went-on",
+            "sh -c 'sleep 900; touch /went-on'; touch /went-on",
+            "sleep 900 & sleep 900; touch /went-on",
+            "(trap '' INT; sleep 900; true); true",
+            "sleep 900 & wait");
+    Function<String, Callable<Execution>> probe =
+        script ->
+            () ->
+                lab.runtime().exec("no-reaper", List.of("sh", "-c", script), Duration.ofSeconds(3));
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var result : threads.invokeAll(scripts.stream().map(probe).toList())) {
+        assertThat(result.get().timedOut()).isTrue();
+      }
+    }
+
+    assertThat(ProcFs.processes()).filteredOn(it -> it.parent() == task.pid()).isEmpty();
+    assertThat(lab.root("no-reaper").resolve("went-on")).doesNotExist();
   }
 
   @Test

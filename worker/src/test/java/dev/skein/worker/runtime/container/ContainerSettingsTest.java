@@ -115,7 +115,7 @@ class ContainerSettingsTest {
     var settings =
         """
         init: true read_only: true oom_score_adj: 1000
-        ulimits {name: 'nofile' soft: 123 hard: -1}
+        ulimits {name: 'nofile' soft: 123 hard: 456}
         sysctls {key: 'kernel.msgmax' value: '4321'}
         devices {path_on_host: '/dev/zero' path_in_container: '/dev/nought'}
         """;
@@ -127,6 +127,29 @@ class ContainerSettingsTest {
             "docker-init", "1000", "4321", "123", "1:5", "touch: /x: Read-only file system");
     assertThatThrownBy(() -> output("devices {path_on_host: '/etc'}", "true"))
         .hasMessage("/etc is no device on this node");
+  }
+
+  @Test
+  void aUlimitAboveTheNodesMaximumIsCutWithAWarning() throws Exception {
+    var settings = "ulimits {name: 'nofile' soft: 123 hard: -1}";
+    lab.run(ContainerLab.script("cut", lab.image, settings, "ulimit -Hn; sleep 1000"));
+    ContainerLab.await(() -> lab.lines("cut").size() == 2);
+
+    var lines = lab.lines("cut").stream().sorted().toList();
+    var warning = "ulimit nofile=123:-1 was cut to " + lines.getFirst() + ",";
+    assertThat(lines.getLast()).startsWith("skein: " + warning);
+    assertThat(lab.runtime().warnings().get("cut")).singleElement().asString().startsWith(warning);
+    lab.runtime().remove("cut");
+  }
+
+  @Test
+  void theStreamsOpenByNameAfterAChangeOfUser() throws Exception {
+    var script = "su web -c 'echo out >/dev/stdout; echo err >/dev/stderr; %s'";
+    assertThat(output("open_stdin: true", script.formatted("true </dev/stdin")))
+        .containsExactlyInAnyOrder("out", "err");
+    assertThat(output("tty: true", script.formatted("true")))
+        .map(String::strip)
+        .containsExactly("out", "err");
   }
 
   @Test

@@ -1,0 +1,26 @@
+# shellcheck shell=sh
+# Copies its input to a container's log until the input ends, and prints the id of the process that does.
+#
+#   relay.sh LOG RECORD LOSS
+#
+# While LOG can't be written, it drops the input and touches LOSS. At the end it marks RECORD in place,
+# which needs no space on the disk.
+exec 3<&0 4<>"$2" 5>>"$1"
+# Only the end of the input ends the copy, also while the machine shuts down.
+trap '' HUP INT TERM
+mark_gap() {
+  [ -z "$(tail -c 1 "$1")" ] || echo || return
+  echo 'skein: output is missing here: the node could not write this log, probably because its disk was full'
+}
+{
+  until cat; do
+    true >"$3"
+    until mark_gap "$1"; do
+      timeout --foreground -s KILL 1 cat >/dev/null && break 2
+    done
+    # A full disk may have refused even an empty file.
+    true >"$3"
+  done
+  printf ended >&4
+} <&3 >&5 2>/dev/null &
+echo $!

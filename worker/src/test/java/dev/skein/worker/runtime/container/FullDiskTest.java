@@ -1,0 +1,195 @@
+package dev.skein.worker.runtime.container;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import dev.skein.worker.runtime.cgroup.ProcessTree;
+import dev.skein.worker.runtime.log.LogKeeper;
+import dev.skein.worker.runtime.log.LogPolicy;
+import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.worker.runtime.os.ProcessStat;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// Logs on a small disk of their own, with a real containerd.
+@Tag("root")
+class FullDiskTest {
+
+  /// Writes more than all pipes on the way can hold, on request.
+  private static final String TALKER =
+      """
+      step() { until [ -e /$1 ]; do sleep 0.01; done; }
+      echo before; step flood; seq 200000; seq 200000 >&2; touch /flooded; step end; echo after
+      """;
+
+  // Null without root.
+  private static ContainerLab lab;
+
+  @BeforeAll
+  static void start() throws Exception {
+    lab = new ContainerLab();
+    run(
+        "mount",
+        "-t",
+        "tmpfs",
+        "-o",
+        "size=16m",
+        "small",
+        Files.createDirectories(disk()).toString());
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (lab != null) {
+      try {
+        lab.runtime().purge();
+      } finally {
+        run("umount", "--lazy", disk().toString());
+        lab.close();
+      }
+    }
+  }
+
+  private static Path disk() {
+    return lab.config().directory();
+  }
+
+  private static void run(String... command) throws Exception {
+    assertThat(new ProcessBuilder(command).inheritIO().start().waitFor()).isZero();
+  }
+
+  private static Path fill() {
+    var filler = disk().resolve("filler");
+    assertThatIOException().isThrownBy(() -> Files.write(filler, new byte[17 << 20]));
+    return filler;
+  }
+
+  private static void flood(String id) throws Exception {
+    Files.createFile(lab.root(id).resolve("flood"));
+    ContainerLab.await(() -> Files.exists(lab.root(id).resolve("flooded")));
+  }
+
+  private static List<String> lines(String id) throws Exception {
+    return lab.lines(id).stream().map(String::strip).toList();
+  }
+
+  private static long gaps(String id) throws Exception {
+    return lines(id).stream().filter(line -> line.startsWith("skein: output is missing")).count();
+  }
+
+  private static List<ProcessStat> relays(String id) throws IOException {
+    var directory = lab.runtime().directory(id).path();
+    return ProcFs.processes().stream()
+        .filter(
+            it -> ProcFs.variable(it.pid(), "SKEIN_RELAY").orElse("").startsWith(directory + "/"))
+        .toList();
+  }
+
+  @Test
+  void containersGoOnWithoutSpaceAndWithoutADaemonAndTheirLogsShowTheGap() throws Exception {
+    var ids = List.of("plain", "terminal");
+    for (var id : ids) {
+      lab.run(ContainerLab.script(id, lab.image, "tty: " + id.equals("terminal"), TALKER));
+      ContainerLab.await(() -> lines(id).contains("before"));
+      assertThat(lab.runtime().warnings().get(id)).isEmpty();
+    }
+
+    lab.withoutRuntime(
+        () -> {
+          var filler = fill();
+          for (var id : ids) {
+            flood(id);
+          }
+          Files.delete(filler);
+        });
+
+    var adopted = lab.runtime().adopt();
+    for (var id : ids) {
+      ContainerLab.await(() -> gaps(id) == (id.equals("terminal") ? 1 : 2));
+      Files.createFile(lab.root(id).resolve("end"));
+      assertThat(ContainerLab.exitOf(Objects.requireNonNull(adopted.get(id))).code()).isZero();
+      assertThat(lines(id)).startsWith("before").contains("after");
+      assertThat(lab.runtime().warnings().get(id))
+          .singleElement()
+          .asString()
+          .contains("the log could not be written");
+      assertThat(relays(id)).isEmpty();
+      lab.runtime().remove(id);
+    }
+  }
+
+  @Test
+  void aContainerEndsWhileTheDiskIsFull() throws Exception {
+    var task = lab.shell("ends", TALKER + "exit 5");
+    var filler = fill();
+    try {
+      flood("ends");
+      Files.createFile(lab.root("ends").resolve("end"));
+      assertThat(ContainerLab.exitOf(task).code()).isEqualTo(5);
+      assertThat(relays("ends")).isEmpty();
+    } finally {
+      Files.delete(filler);
+      lab.runtime().remove("ends");
+    }
+  }
+
+  @Test
+  void aKilledRelayIsReplacedAndNothingIsLost() throws Exception {
+    lab.shell("orphan", TALKER);
+    lab.awaitLine("orphan", "before");
+    lab.withoutRuntime(
+        () -> {
+          var fifo = lab.runtime().directory("orphan").path().resolve("stdout.fifo");
+          assertThat(new ProcessTree("SKEIN_RELAY=" + fifo, null).kill()).isTrue();
+        });
+
+    var task = Objects.requireNonNull(lab.runtime().adopt().get("orphan"));
+    flood("orphan");
+    Files.createFile(lab.root("orphan").resolve("end"));
+    ContainerLab.exitOf(task);
+    assertThat(lines("orphan").size()).isEqualTo(400_002);
+    lab.runtime().remove("orphan");
+  }
+
+  @Test
+  void aOneOffWithATerminalThatStartsAgainAppendsToItsLog() throws Exception {
+    var id = "a".repeat(64);
+    var spec = ContainerLab.script(id, lab.image, "tty: true", "echo run");
+    ContainerLab.exitOf(lab.run(spec));
+    lab.runtime().access().start(spec, lab.runtime().access().imageId(lab.image), List.of());
+    ContainerLab.exitOf(lab.runtime().access().find(id).orElseThrow());
+    assertThat(lines(id)).containsExactly("run", "run");
+    lab.runtime().remove(id);
+  }
+
+  @Test
+  void aLogThatItsProcessWritesItselfSaysThatTheDiskWasFull() throws Exception {
+    var directory = Files.createDirectory(disk().resolve("log"));
+    var stderr = Files.createFile(directory.resolve("stderr"));
+    // The keeper reads this clock once in each round while nothing is written.
+    var rounds = new AtomicLong();
+    try (var keeper =
+        new LogKeeper(
+            LogPolicy.DEFAULT, () -> Instant.EPOCH.plusSeconds(rounds.incrementAndGet()))) {
+      var log = keeper.follow(directory, Files.createDirectory(disk().resolve("times")));
+      var filler = fill();
+      var full = rounds.get();
+      ContainerLab.await(() -> rounds.get() >= full + 2);
+      Files.delete(filler);
+
+      ContainerLab.await(() -> Files.size(stderr) > 0);
+      assertThat(stderr).hasContent("skein: output may be missing above: the node's disk was full");
+      assertThat(log.lostOutputWithin(Duration.ofHours(1))).isTrue();
+    }
+  }
+}

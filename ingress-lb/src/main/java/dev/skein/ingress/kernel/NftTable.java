@@ -33,6 +33,7 @@ final class NftTable implements AutoCloseable {
   /// Differs for each table that the kernel has had.
   private final AtomicInteger generation = new AtomicInteger();
 
+  private String frame = "";
   private Map<PortKey, PortChain> written = Map.of();
   private @Nullable Nftables netlink;
 
@@ -90,8 +91,7 @@ final class NftTable implements AutoCloseable {
     listing.copy().completeOnTimeout("", LIST_SECONDS_MAX, TimeUnit.SECONDS).join();
     synchronized (this) {
       var text = listing.join();
-      var tunnel = writtenFor;
-      return tunnel != null && generation.get() == listed && read(text, tunnel);
+      return isWritten() && generation.get() == listed && read(text);
     }
   }
 
@@ -109,9 +109,9 @@ final class NftTable implements AutoCloseable {
   }
 
   /// Takes the counters from a listing, and returns whether it is complete.
-  private boolean read(String listing, Tunnel tunnel) {
+  private boolean read(String listing) {
     traffic.read(listing);
-    return Ruleset.isComplete(listing, Ruleset.frame(tunnel), written.size());
+    return Ruleset.isComplete(listing, frame, written.size());
   }
 
   private synchronized void check() throws IOException {
@@ -120,7 +120,7 @@ final class NftTable implements AutoCloseable {
       return;
     }
     try {
-      if (read(list(), tunnel)) {
+      if (read(list())) {
         return;
       }
       log.warn("restoring the table {}: another program has changed it", Ruleset.TABLE);
@@ -134,9 +134,10 @@ final class NftTable implements AutoCloseable {
     try {
       // Without this program no drain would know its end.
       host.run("conntrack", "--count");
+      frame = Ruleset.frame(tunnel, tunnel.segmentSize());
       host.nft(
           Ruleset.DELETE
-              + Ruleset.frame(tunnel)
+              + frame
               + rules.values().stream().map(PortChain::script).collect(Collectors.joining()));
       // After the table, which keeps strangers out of the tunnel.
       synchronized (tunnelLock) {

@@ -60,7 +60,7 @@ final class Ruleset {
           ct status & dnat == 0 iifname $LINK drop
           # Such a packet would leave untranslated, and the client would answer it with a reset.
           ct state invalid iifname $LINK drop
-          tcp flags syn oifname $LINK tcp option maxseg size set rt mtu
+          tcp flags syn oifname $LINK tcp option maxseg size set $SEGMENT_SIZE
           ct mark $ENTERED-$CLOSING goto entered
         }
         chain input { type filter hook input priority mangle;
@@ -87,7 +87,7 @@ final class Ruleset {
   private Ruleset() {}
 
   /// The table without ports.
-  static String frame(Tunnel tunnel) {
+  static String frame(Tunnel tunnel, int segmentSize) {
     var sets = new StringBuilder();
     var rules = new StringBuilder();
     for (var protocol : List.of("tcp", "udp", "sctp")) {
@@ -107,6 +107,7 @@ final class Ruleset {
         .replace("$COUNTER_SETS", sets)
         .replace("$COUNTER_RULES", rules)
         .replace("$LINK", Tunnel.LINK)
+        .replace("$SEGMENT_SIZE", Integer.toString(segmentSize))
         .replace("$VNI", Integer.toString(Tunnel.VNI))
         .replace("$PORT", Integer.toString(tunnel.port()))
         .replace("$CLOSING", Integer.toString(CLOSING))

@@ -18,6 +18,11 @@ import org.slf4j.LoggerFactory;
 /// The VXLAN link that carries clients' packets between nodes with their source unchanged. A
 /// packet's mark chooses the node, so the link needs no subnet.
 ///
+/// The link is as wide as the node's interface, and the largest packets cross it in two fragments:
+/// a datagram that the link refused would be lost, because nobody repeats it. TCP avoids fragments
+/// by its segment size. With a `pathMtu` the link is narrower instead, since the kernel would
+/// fragment for the interface's MTU.
+///
 /// @param peers this node first
 /// @param port the UDP port of VXLAN
 /// @param pathMtu of the path between the nodes, in bytes; 0 for that of this node's interface
@@ -27,6 +32,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
 
   private static final Logger log = LoggerFactory.getLogger(Tunnel.class);
   private static final int VXLAN_BYTES = 50;
+  private static final int TCP_IP_BYTES = 40;
   private static final int ETHERNET_MTU = 1500;
 
   /// Never used, but the reverse path filter drops everything on a link without an address.
@@ -59,7 +65,8 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
       // Only if necessary: it empties the link's neighbours.
       commands.add("link set %s address %s".formatted(LINK, self().mac()));
     }
-    commands.add("link set %s mtu %s up".formatted(LINK, host.call(this::mtu)));
+    int mtu = pathMtu == 0 ? interfaceMtu() : pathMtu - VXLAN_BYTES;
+    commands.add("link set %s mtu %s up".formatted(LINK, mtu));
     commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
     var stale = marks(found);
     var forwarding = new ArrayList<String>();
@@ -73,7 +80,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
     }
     stale.forEach(mark -> commands.add(rule("delete", mark)));
     host.ip(commands);
-    route(others());
+    route(others(), mtu);
     host.bridge(forwarding);
     // The higher of both settings counts, and the strict one (1) would drop all clients.
     host.sysctl(
@@ -86,22 +93,23 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
 
   /// Routes each peer's mark to it. If the kernel refuses one address, for example a broadcast
   /// address, only that peer stays unreached, and its probes report it.
-  private void route(List<Peer> some) {
+  private void route(List<Peer> some, int mtu) {
     var commands = new ArrayList<String>();
     for (var peer : some) {
       commands.add(
           "neigh replace %s lladdr %s dev %s nud permanent"
               .formatted(peer.host(), peer.mac(), LINK));
+      // Without the lock, a fragmented packet would lower the MTU of the node's own route.
       commands.add(
-          "route replace default via %s dev %s onlink table %s"
-              .formatted(peer.host(), LINK, peer.mark()));
+          "route replace default via %s dev %s onlink table %s mtu lock %s"
+              .formatted(peer.host(), LINK, peer.mark(), mtu));
     }
     try {
       host.ip(commands);
     } catch (IOException e) {
       log.debug("no route to one of {}", some, e);
       if (some.size() > 1) {
-        some.forEach(peer -> route(List.of(peer)));
+        some.forEach(peer -> route(List.of(peer), mtu));
       }
     }
   }
@@ -119,14 +127,18 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
     Router.release(host);
   }
 
-  private int mtu() throws IOException {
-    if (pathMtu != 0) {
-      return pathMtu - VXLAN_BYTES;
-    }
-    var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
-    // Jumbo frames rarely reach every node.
-    return Math.min(ETHERNET_MTU, underlay == null ? ETHERNET_MTU : underlay.getMTU())
-        - VXLAN_BYTES;
+  /// The largest TCP segment that crosses the tunnel without fragments, in bytes.
+  int segmentSize() throws IOException {
+    return (pathMtu == 0 ? interfaceMtu() : pathMtu) - VXLAN_BYTES - TCP_IP_BYTES;
+  }
+
+  private int interfaceMtu() throws IOException {
+    return host.call(
+        () -> {
+          var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
+          // Jumbo frames rarely reach every node.
+          return Math.min(ETHERNET_MTU, underlay == null ? ETHERNET_MTU : underlay.getMTU());
+        });
   }
 
   private static String rule(String verb, int mark) {

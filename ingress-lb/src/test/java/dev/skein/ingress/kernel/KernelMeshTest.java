@@ -12,6 +12,8 @@ import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -21,6 +23,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -103,6 +106,46 @@ class KernelMeshTest {
           socket.connect(new InetSocketAddress(node.address, Site.PORT), 60_000);
           return socket;
         });
+  }
+
+  @Test
+  void aNewUdpClientLosesNoDatagramOfAnySizeInEitherDirection() throws IOException {
+    var task = site.namespace("far");
+    site.second.host.nft(
+        "add rule ip other tasks udp dport 21000 dnat to %s:81"
+            .formatted(Objects.requireNonNull(far.inside()).getHostString()));
+    site.apply(new Endpoint("far", "10.9.0.2", 21_000, Endpoint.State.READY, far.inside()));
+    try (var server = task.call(() -> new DatagramSocket(81))) {
+      server.setSoTimeout(60_000);
+      var sizes = IntStream.concat(IntStream.range(1_415, 1_480), IntStream.of(1, 3_000, 65_507));
+      for (int size : sizes.toArray()) {
+        try (var client = site.outside.call(DatagramSocket::new)) {
+          client.setSoTimeout(60_000);
+          var packet = new DatagramPacket(new byte[size], size, site.first.address, Site.PORT);
+          client.send(packet);
+          server.receive(packet);
+          assertThat(packet.getAddress().getHostAddress()).isEqualTo(Site.CLIENT);
+          server.send(packet);
+          client.receive(packet);
+          assertThat(packet.getLength()).isEqualTo(size);
+        }
+      }
+    }
+    for (var node : List.of(site.first, site.second)) {
+      assertThat(node.run("ip", "route", "show", "cache")).as("lowered MTUs").isEmpty();
+    }
+  }
+
+  @Test
+  void tcpSegmentsCrossTheTunnelWithoutFragments() throws IOException {
+    site.apply(far);
+    try (var client = site.first.connect()) {
+      assertThat(client.line()).isEqualTo("far " + Site.CLIENT);
+      // 1500 bytes less the headers of VXLAN, IP and TCP, and TCP's timestamps.
+      for (var end : List.of(site.outside, site.namespace("far"))) {
+        assertThat(end.run("ss", "-tin", "state", "established")).contains(" mss:1398 ");
+      }
+    }
   }
 
   @Test

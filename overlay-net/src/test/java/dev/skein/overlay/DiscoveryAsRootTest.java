@@ -87,7 +87,20 @@ final class DiscoveryAsRootTest {
 
     await("the upstream's answer", () -> dig(open, "example.org").equals(List.of("203.0.113.7")));
     assertThat(dig(open, "+tcp example.org")).containsExactly("203.0.113.7");
-    assertThat(closed.run("dig", "@127.0.0.11", "example.org")).contains("SERVFAIL");
+    assertThat(closed.run("dig", "@127.0.0.11", "example.org")).contains("NXDOMAIN");
+
+    // This server refuses all other names.
+    assertThat(open.run("dig", "@127.0.0.11", "example.com")).contains("SERVFAIL");
+    assertThat(open.run("dig", "@127.0.0.11", "com", "NS")).contains("SERVFAIL");
+    assertThat(open.run("dig", "@127.0.0.11", "unknown", "A")).contains("NXDOMAIN");
+    assertThat(open.run("dig", "@127.0.0.11", "unknown", "AAAA")).contains("NXDOMAIN");
+
+    hosts.wire.ip(List.of("address add fe80::1/64 dev br0 nodad"));
+    host.own().ip(List.of("address add fe80::2/64 dev eth0 nodad"));
+    Files.writeString(
+        host.place.resolverFile(), "nameserver fe80::1%gone0\nnameserver fe80::1%eth0");
+    await("the link-local server", () -> dig(open, "example.org").equals(List.of("203.0.113.7")));
+    assertThat(dig(open, "+tcp example.org")).containsExactly("203.0.113.7");
 
     // A first server that is silent makes each query wait, but a burst is not refused.
     hosts.wire.ip(List.of("address add 192.0.2.253/24 dev br0"));
@@ -119,6 +132,38 @@ final class DiscoveryAsRootTest {
         .containsExactlyInAnyOrder("web.1 10.0.1.2", "web.2 10.0.1.2");
     hosts.ready("net");
     assertThatThrownBy(() -> get(client, "10.0.1.9")).isInstanceOf(ConnectException.class);
+  }
+
+  @Test
+  void aVirtualIpServesTheClientsOfATaskThatRoutesForThem() throws IOException {
+    hosts.network("net", "10.0.1.0/24");
+    hosts.service("net", "web", "10.0.1.9");
+    var host = hosts.host();
+    host.task("web.1", "net", "10.0.1.2/24");
+    hosts.host().task("web.2", "net", "10.0.1.3/24");
+    var vpn = host.task("vpn", "net", "10.0.1.4/24");
+    var laptop = hosts.namespace("laptop");
+    vpn.ip(
+        List.of(
+            "link add tun0 up type veth peer name tun0 netns " + laptop.file(),
+            "address add 10.8.0.1/24 dev tun0"));
+    vpn.sysctl("net.ipv4.ip_forward", "1");
+    vpn.run("iptables", "-t", "nat", "-A", "POSTROUTING", "-s", "10.8.0.0/24", "-j", "MASQUERADE");
+    laptop.ip(
+        List.of(
+            "link set tun0 up",
+            "address add 10.8.0.2/24 dev tun0",
+            "route add default via 10.8.0.1"));
+
+    assertThat(List.of(get(laptop, "10.0.1.9"), get(laptop, "10.0.1.9")))
+        .containsExactlyInAnyOrder("web.1 10.0.1.4", "web.2 10.0.1.4");
+    var flow = hosts.flow(laptop, "10.0.1.9", 80);
+    for (var task : List.of("web.1", "web.2", "web.1")) {
+      hosts.ready("net", task);
+      assertThat(ask(flow)).isEqualTo(task);
+    }
+    hosts.ready("net");
+    assertThatThrownBy(() -> get(laptop, "10.0.1.9")).isInstanceOf(ConnectException.class);
   }
 
   /// `-Dskein.rounds=1000` makes it the long test.

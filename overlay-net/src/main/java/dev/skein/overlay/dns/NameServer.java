@@ -30,6 +30,7 @@ import org.xbill.DNS.Opcode;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
+import org.xbill.DNS.Type;
 import org.xbill.DNS.WireParseException;
 
 /// Serves DNS by UDP and TCP in one task's namespace, on virtual threads. Thread-safe.
@@ -182,11 +183,12 @@ public final class NameServer implements AutoCloseable {
   }
 
   private byte[] forward(Message query, byte[] bytes, boolean stream) {
+    var servers = upstream.get();
     var answer = Optional.<byte[]>empty();
     try {
       if (sockets.tryAcquire(Upstream.PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
         try {
-          answer = upstream.get().ask(bytes, stream);
+          answer = servers.ask(bytes, stream);
         } finally {
           sockets.release();
         }
@@ -194,7 +196,18 @@ public final class NameServer implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    return answer.orElseGet(() -> reply(query, Rcode.SERVFAIL).toWire());
+    return answer.orElseGet(() -> reply(query, failure(query.getQuestion(), servers)).toWire());
+  }
+
+  /// The code for a question that no server answered. After SERVFAIL musl waits out its whole
+  /// timeout, so names that can't be expected outside the cluster don't exist: all names of a task
+  /// without servers, and hosts with a single label, which systemd-resolved declines.
+  private static int failure(Record question, Upstream upstream) {
+    var isHost = question.getType() == Type.A || question.getType() == Type.AAAA;
+    // The root counts as a label.
+    return upstream.servers().isEmpty() || (isHost && question.getName().labels() == 2)
+        ? Rcode.NXDOMAIN
+        : Rcode.SERVFAIL;
   }
 
   private Optional<byte[]> ownAnswer(Message query, boolean stream) {

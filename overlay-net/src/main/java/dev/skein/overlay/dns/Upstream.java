@@ -2,14 +2,18 @@ package dev.skein.overlay.dns;
 
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.kernel.Namespace;
+import dev.skein.overlay.kernel.Netlink;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.DatagramPacket;
+import java.net.Inet6Address;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.SocketChannel;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,29 +40,26 @@ public record Upstream(Namespace from, List<String> servers) {
   /// For all servers before the last together. A client waits 3 s, see [ResolverOptions].
   private static final int FAILOVER_MILLIS = 2000;
 
-  /// The servers that a `resolv.conf` names now.
+  /// The servers that a `resolv.conf` names now, or else the C library's default.
   public static Upstream of(Namespace from, Path resolverFile) {
+    List<String> named;
     try {
-      return new Upstream(
-          from,
+      named =
           Files.readAllLines(resolverFile, StandardCharsets.ISO_8859_1).stream()
               .map(line -> line.strip().split("\\s+", -1))
               .filter(words -> words.length > 1 && words[0].equals("nameserver"))
               .map(words -> words[1])
-              .toList());
+              .toList();
     } catch (IOException e) {
-      // The C library's default.
-      return new Upstream(from, List.of("127.0.0.1"));
+      named = List.of();
     }
+    return new Upstream(from, named.isEmpty() ? List.of("127.0.0.1") : named);
   }
 
   /// The answer of the first server that can give one.
   Optional<byte[]> ask(byte[] query, boolean tcp) {
     var addresses =
-        servers.stream()
-            .flatMap(text -> NumericAddress.parse(text).stream())
-            .limit(SERVERS_MAX)
-            .toList();
+        servers.stream().flatMap(text -> address(text).stream()).limit(SERVERS_MAX).toList();
     for (var address : addresses) {
       var millis =
           address.equals(addresses.getLast())
@@ -71,11 +72,36 @@ public record Upstream(Namespace from, List<String> servers) {
         if (code != Rcode.SERVFAIL && code != Rcode.REFUSED) {
           return Optional.of(answer);
         }
-      } catch (IOException e) {
+      } catch (IOException | UnsupportedAddressTypeException e) {
         LOG.debug("name server {}: {}", server, e.toString());
       }
     }
     return Optional.empty();
+  }
+
+  /// A link-local address has its link's name or number, as in `fe80::1%eth0`.
+  private Optional<InetAddress> address(String text) {
+    var parts = text.split("%", 2);
+    var address = NumericAddress.parse(parts[0]);
+    if (parts.length == 1 || address.isEmpty()) {
+      return address;
+    }
+    try {
+      return Optional.of(
+          Inet6Address.getByAddress(null, address.get().getAddress(), linkIndex(parts[1])));
+    } catch (IOException e) {
+      LOG.debug("name server {}: {}", text, e.toString());
+      return Optional.empty();
+    }
+  }
+
+  private int linkIndex(String link) throws IOException {
+    if (link.matches("[0-9]{1,9}")) {
+      return Integer.parseInt(link);
+    }
+    try (var netlink = new Netlink(from)) {
+      return netlink.index(link);
+    }
   }
 
   private byte[] overUdp(InetSocketAddress server, byte[] query, int millis) throws IOException {

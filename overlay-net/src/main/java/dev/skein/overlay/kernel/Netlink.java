@@ -48,6 +48,17 @@ public final class Netlink implements AutoCloseable {
   private static final int RTA_DST = 1;
   private static final int RTA_OIF = 4;
   private static final int RTA_GATEWAY = 5;
+  private static final int RTA_TABLE = 15;
+
+  private static final int RTM_NEWRULE = 32;
+  private static final int FR_ACT_TO_TBL = 1;
+  private static final int FRA_PRIORITY = 6;
+  private static final int FRA_FWMARK = 10;
+  private static final int FRA_TABLE = 15;
+  private static final int EEXIST = 17;
+
+  /// The last before the main table's rule. Rules that are added without a priority come earlier.
+  private static final int RULE_PRIORITY = 32_765;
 
   private final NetlinkSocket socket;
 
@@ -120,11 +131,35 @@ public final class Netlink implements AutoCloseable {
   /// @param gateway a neighbour on the link, in whatever subnet; null if the target is one itself
   public void route(String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway)
       throws IOException {
+    route(RT_TABLE_MAIN, link, to, prefixLength, gateway);
+  }
+
+  /// Sends all IPv4 packets with a mark to a gateway, by the routing table of the same number.
+  public void routeMarked(int mark, String link, InetAddress gateway) throws IOException {
+    route(mark, link, InetAddress.ofLiteral("0.0.0.0"), 0, gateway);
+    var rule =
+        new NetlinkBuffer()
+            .octets(AF_INET, 0, 0, 0, 0, 0, 0, FR_ACT_TO_TBL)
+            .word(0)
+            .with(FRA_PRIORITY, RULE_PRIORITY)
+            .with(FRA_FWMARK, mark)
+            .with(FRA_TABLE, mark);
+    var answer =
+        socket.exchange(new NetlinkBuffer().message(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, rule));
+    if (answer.errno() != EEXIST) {
+      answer.orFail("add a routing rule");
+    }
+  }
+
+  private void route(
+      int table, String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway)
+      throws IOException {
     var scope = gateway == null ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
     var body =
         new NetlinkBuffer()
-            .octets(family(to), prefixLength, 0, 0, RT_TABLE_MAIN, RTPROT_BOOT, scope, RTN_UNICAST)
+            .octets(family(to), prefixLength, 0, 0, 0, RTPROT_BOOT, scope, RTN_UNICAST)
             .word(gateway == null ? 0 : RTNH_F_ONLINK)
+            .with(RTA_TABLE, table)
             .with(RTA_DST, to.getAddress())
             .with(RTA_OIF, index(link));
     if (gateway != null) {
@@ -133,7 +168,8 @@ public final class Netlink implements AutoCloseable {
     ask("add a route to " + link, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, body);
   }
 
-  private int index(String link) throws IOException {
+  /// A link's number.
+  public int index(String link) throws IOException {
     return ask("find " + link, RTM_GETLINK, 0, link(link, 0)).getFirst().getInt(Integer.BYTES);
   }
 

@@ -67,11 +67,21 @@ public final class NftBatch {
 
   /// Where packets enter a chain, which accepts what its rules leave.
   ///
-  /// @param type `filter` or `nat`
+  /// @param type `filter`, `nat`, or `route` to route a local packet again if its mark changes
   public record Hook(String type, int number, int priority) {
     /// For packets that arrive.
     public static Hook prerouting(String type, int priority) {
       return new Hook(type, 0, priority);
+    }
+
+    /// For packets that are routed through.
+    public static Hook forward(String type, int priority) {
+      return new Hook(type, 2, priority);
+    }
+
+    /// For packets that leave.
+    public static Hook postrouting(String type, int priority) {
+      return new Hook(type, 4, priority);
     }
 
     /// For packets of local sockets.

@@ -16,9 +16,12 @@ final class NftExpressions {
   private static final int NF_DROP = 0;
   private static final int NFT_GOTO = -4;
   private static final int NFT_NAT_DNAT = 1;
+  private static final int NFT_META_MARK = 3;
+  private static final int NFT_CT_DIRECTION = 1;
   private static final int NFT_CT_MARK = 3;
   private static final int NFT_CT_ZONE = 17;
-  private static final int IP_CT_DIR_ORIGINAL = 0;
+  private static final int NFT_CT_DST_IP = 20;
+  static final byte IP_CT_DIR_ORIGINAL = 0;
   private static final int NFT_FIB_RESULT_ADDRTYPE = 3;
   private static final int NFTA_FIB_F_DADDR = 2;
   private static final int NFT_NG_INCREMENTAL = 0;
@@ -75,6 +78,21 @@ final class NftExpressions {
     return named("lookup", isMap ? body.number(3, NFT_REG_1) : body);
   }
 
+  /// `DREG`, `KEY`.
+  static NetlinkBuffer direction() {
+    return named("ct", numbers(NFT_REG_1, NFT_CT_DIRECTION));
+  }
+
+  /// `DREG`, `KEY`, `DIRECTION`.
+  static NetlinkBuffer originalDestination() {
+    return named("ct", numbers(NFT_REG_1, NFT_CT_DST_IP).with(3, new byte[] {IP_CT_DIR_ORIGINAL}));
+  }
+
+  /// `KEY`, `SREG`.
+  static NetlinkBuffer setPacketMark() {
+    return named("meta", new NetlinkBuffer().number(2, NFT_META_MARK).number(3, NFT_REG_1));
+  }
+
   /// `KEY`, `SREG`.
   static NetlinkBuffer setMark() {
     return named("ct", new NetlinkBuffer().number(2, NFT_CT_MARK).number(4, NFT_REG_1));
@@ -90,6 +108,10 @@ final class NftExpressions {
   static NetlinkBuffer dnat(int family, boolean withPort) {
     var body = numbers(NFT_NAT_DNAT, family, NFT_REG_1);
     return named("nat", withPort ? body.number(5, NFT_REG32_01) : body);
+  }
+
+  static NetlinkBuffer masquerade() {
+    return named("masq", numbers());
   }
 
   /// `TYPE`.

@@ -4,11 +4,13 @@ import static dev.skein.overlay.kernel.NftExpressions.compare;
 import static dev.skein.overlay.kernel.NftExpressions.load;
 import static dev.skein.overlay.kernel.NftExpressions.payload;
 
+import dev.skein.model.Cidr;
 import dev.skein.overlay.kernel.NftBatch.Column;
 import dev.skein.proto.v1.Protocol;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -80,9 +82,22 @@ public final class NftRule {
 
   /// `ip saddr ADDRESS`
   public NftRule from(Inet4Address address) {
-    return only(NFPROTO_IPV4)
-        .then(payload(NETWORK_HEADER, IPV4_SOURCE, 4))
-        .is(address.getAddress());
+    return source().is(address.getAddress());
+  }
+
+  /// `ip saddr RANGE`, for IPv4
+  public NftRule from(Cidr range) {
+    return source().isIn(range);
+  }
+
+  /// `ip saddr { ADDRESSES }`, for IPv4
+  public NftRule fromAny(Collection<InetAddress> addresses) {
+    return source().lookUp(addresses(addresses), Column.NONE);
+  }
+
+  /// `ip daddr RANGE`, for IPv4
+  public NftRule to(Cidr range) {
+    return destination(range.network()).isIn(range);
   }
 
   /// `ip daddr ADDRESS`
@@ -104,6 +119,21 @@ public final class NftRule {
   public NftRule notToLoopback() {
     return then(payload(NETWORK_HEADER, IPV4_DESTINATION, 1))
         .then(compare(false, new byte[] {127}));
+  }
+
+  /// `ct direction original`
+  public NftRule originalDirection() {
+    return then(NftExpressions.direction()).is(NftExpressions.IP_CT_DIR_ORIGINAL);
+  }
+
+  /// `ct original ip daddr ADDRESS`, for IPv4
+  public NftRule originallyTo(InetAddress address) {
+    return then(NftExpressions.originalDestination()).is(address.getAddress());
+  }
+
+  /// `meta mark set MARK`
+  public NftRule mark(int mark) {
+    return then(load(word(mark))).then(NftExpressions.setPacketMark());
   }
 
   /// `ct mark set MARK`
@@ -148,6 +178,11 @@ public final class NftRule {
         .dnatBy(new Column(TYPE_IPADDR, ends.toList()), targets);
   }
 
+  /// `masquerade`
+  public NftRule masquerade() {
+    return then(NftExpressions.masquerade());
+  }
+
   /// `goto CHAIN`
   public NftRule goTo(String chain) {
     return then(NftExpressions.decide(NftExpressions.goTo(chain)));
@@ -188,6 +223,15 @@ public final class NftRule {
   private NftRule translateLike(InetSocketAddress target) {
     var family = target.getAddress() instanceof Inet4Address ? NFPROTO_IPV4 : NFPROTO_IPV6;
     return then(NftExpressions.dnat(family, target.getPort() != 0));
+  }
+
+  private NftRule source() {
+    return only(NFPROTO_IPV4).then(payload(NETWORK_HEADER, IPV4_SOURCE, 4));
+  }
+
+  private NftRule isIn(Cidr range) {
+    var mask = ByteBuffer.allocate(4).putInt((int) (-1L << (Integer.SIZE - range.prefixLength())));
+    return then(NftExpressions.and(mask.array())).is(range.network().getAddress());
   }
 
   private NftRule destination(InetAddress like) {

@@ -36,11 +36,18 @@ final class PortRules {
     }
     var udp = all.stream().filter(port -> port.protocol() == NftRule.UDP).toList();
     return Map.of(
-        "prerouting", FROM_OUTSIDE,
-        "output", FROM_INSIDE,
-        "ports", new Chain<>(null, all, ports -> ports.stream().map(Port::translation).toList()),
-        "zones_in", new Chain<>(Hook.prerouting("filter", -300), udp, PortRules::zones),
-        "zones_out", new Chain<>(Hook.output("filter", -300), udp, PortRules::zones));
+        "prerouting",
+        FROM_OUTSIDE,
+        "output",
+        FROM_INSIDE,
+        "ports",
+        new Chain<>(null, all, ports -> ports.stream().map(Port::translation).toList()),
+        "postrouting",
+        ReturnPath.onNode(sandboxes),
+        "zones_in",
+        new Chain<>(Hook.prerouting("filter", -300), udp, PortRules::zones),
+        "zones_out",
+        new Chain<>(Hook.output("filter", -300), udp, PortRules::zones));
   }
 
   /// In a zone of its own a task also gets the flows that went to its predecessor.

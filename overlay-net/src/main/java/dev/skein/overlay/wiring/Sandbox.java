@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -38,6 +39,11 @@ public final class Sandbox {
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
   private @Nullable List<Overlay> balanced;
+  private @Nullable SandboxRecord served;
+
+  /// Whether an earlier daemon made the namespace, perhaps without a [ReturnPath].
+  private boolean inherited;
+
   private boolean stopped;
 
   Sandbox(Underlay node, String id) {
@@ -91,8 +97,9 @@ public final class Sandbox {
     }
   }
 
-  void load() throws IOException {
+  synchronized void load() throws IOException {
     record = SandboxRecord.parseFrom(Files.readAllBytes(file));
+    inherited = true;
   }
 
   void save(SandboxRecord changed) throws IOException {
@@ -114,16 +121,24 @@ public final class Sandbox {
       return;
     }
     var networks = networks(table.get());
-    var changed = !networks.equals(balanced);
+    var now = record;
+    var changed = !networks.equals(balanced) || !now.equals(served);
     balanced = null;
     if (changed) {
-      rules.apply(TaskRules.of(networks, id.hashCode()));
+      var chains = new HashMap<>(TaskRules.of(networks, id.hashCode()));
+      chains.putAll(ReturnPath.inTask(now));
+      rules.apply(chains);
     }
     if (check) {
       rules.repair();
     }
     balanced = networks;
+    served = now;
     serveNames(table);
+    if (inherited) {
+      ReturnPath.route(this);
+      inherited = false;
+    }
   }
 
   /// The part of [#serve] that ends with the daemon. Thread-safe.

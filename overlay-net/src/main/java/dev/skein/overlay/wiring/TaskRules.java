@@ -23,7 +23,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /// The rules in a task's namespace: the way to its name server, and a chain for each virtual IP
-/// that picks a ready endpoint in turn. Pure.
+/// that picks a ready endpoint in turn, for the task's own packets and for those that it forwards.
+/// Pure.
 final class TaskRules {
 
   private static final Inet4Address NAMES = Inet4Address.ofLiteral(NameServer.ADDRESS);
@@ -32,18 +33,41 @@ final class TaskRules {
   private static final int TCP_FLAGS = 13;
   private static final byte RST_ACK = 0x14;
 
-  private static final Chain<?> REFUSE = Chain.fixed(null, ANY.reset(), ANY.reject());
+  private static final InetSocketAddress SERVER = new InetSocketAddress(NAMES, NameServer.PORT);
+  private static final NftRule CHOOSE_ZONE = ANY.protocol(UDP).goTo("choose_zone");
+  private static final NftRule CHOOSE_VIP = ANY.goTo("choose_vip");
+  private static final NftRule FIND_UNREADY = ANY.goTo("find_unready");
 
   /// While the daemon restarts the kernel refuses queries, and resolvers would fail at once. When
   /// they hear nothing, they ask again. Only the reset of a SYN has the sequence number 0.
-  private static final List<NftRule> HIDE_REFUSALS =
-      List.of(
+  private static final Chain<?> BEFORE_TRACKING =
+      Chain.fixed(
+          Hook.output("filter", -300),
           ANY.from(NAMES).protocol(ICMP).header(0, ICMP_UNREACHABLE).drop(),
           ANY.from(NAMES)
               .protocol(TCP)
               .header(TCP_FLAGS, RST_ACK)
               .header(TCP_SEQUENCE, new byte[4])
-              .drop());
+              .drop(),
+          CHOOSE_ZONE);
+
+  private static final Chain<?> OUTPUT =
+      Chain.fixed(
+          Hook.output("nat", -100),
+          ANY.to(NAMES).protocol(UDP).toPort(53).dnat(SERVER),
+          ANY.to(NAMES).protocol(TCP).toPort(53).dnat(SERVER),
+          CHOOSE_VIP);
+
+  /// Running tasks have these chains, and the kernel can't move a chain to another hook.
+  private static final Map<String, Chain<?>> FIXED =
+      Map.of(
+          "zones", BEFORE_TRACKING,
+          "output", OUTPUT,
+          "unready", Chain.fixed(Hook.output("filter", 0), FIND_UNREADY),
+          "routed_zones", Chain.fixed(Hook.prerouting("filter", -300), CHOOSE_ZONE),
+          "routed", Chain.fixed(Hook.prerouting("nat", -95), CHOOSE_VIP),
+          "routed_unready", Chain.fixed(Hook.forward("filter", 0), FIND_UNREADY),
+          "refuse", Chain.fixed(null, ANY.reset(), ANY.reject()));
 
   private TaskRules() {}
 
@@ -55,19 +79,19 @@ final class TaskRules {
     vips.forEach(
         (vip, ready) ->
             chains.put(chain(vip), new Chain<>(null, ready, all -> balance(all, start))));
-    chains.put("zones", new Chain<>(Hook.output("filter", -300), vips, TaskRules::beforeTracking));
-    chains.put("output", new Chain<>(Hook.output("nat", -100), vips.keySet(), TaskRules::output));
-    chains.put("unready", new Chain<>(Hook.output("filter", 0), vips.keySet(), TaskRules::unready));
-    chains.put("refuse", REFUSE);
+    chains.put("choose_zone", new Chain<>(null, vips, TaskRules::zones));
+    chains.put("choose_vip", new Chain<>(null, vips.keySet(), TaskRules::dispatch));
+    chains.put("find_unready", new Chain<>(null, vips.keySet(), TaskRules::unready));
+    chains.putAll(FIXED);
     return chains;
   }
 
-  private static List<NftRule> beforeTracking(Map<InetAddress, List<InetAddress>> vips) {
-    var rules = new ArrayList<>(HIDE_REFUSALS);
+  private static List<NftRule> zones(Map<InetAddress, List<InetAddress>> vips) {
+    var rules = new ArrayList<NftRule>();
     for (var family : byFamily(vips.keySet())) {
       var zones = new HashMap<InetAddress, Integer>();
       family.forEach(vip -> zones.put(vip, zone(vips.getOrDefault(vip, List.of()))));
-      rules.add(ANY.protocol(UDP).zoneByDestination(zones));
+      rules.add(ANY.zoneByDestination(zones));
     }
     return rules;
   }
@@ -84,18 +108,16 @@ final class TaskRules {
   }
 
   /// Only a connection's first packet walks these.
-  private static List<NftRule> output(Set<InetAddress> vips) {
-    var server = new InetSocketAddress(NAMES, NameServer.PORT);
-    var rules = new ArrayList<NftRule>();
-    rules.add(ANY.to(NAMES).protocol(UDP).toPort(53).dnat(server));
-    rules.add(ANY.to(NAMES).protocol(TCP).toPort(53).dnat(server));
-    vips.forEach(vip -> rules.add(ANY.to(vip).goTo(chain(vip))));
-    return rules;
+  private static List<NftRule> dispatch(Set<InetAddress> vips) {
+    return vips.stream().map(vip -> ANY.to(vip).goTo(chain(vip))).toList();
   }
 
-  /// Only a virtual IP without a ready endpoint is still the destination by now.
+  /// Only a virtual IP without a ready endpoint is still the destination by now, or a client of a
+  /// published port that has the same address.
   private static List<NftRule> unready(Set<InetAddress> vips) {
-    return byFamily(vips).stream().map(family -> ANY.toAny(family).goTo("refuse")).toList();
+    return byFamily(vips).stream()
+        .map(family -> ANY.toAny(family).originalDirection().goTo("refuse"))
+        .toList();
   }
 
   private static List<NftRule> balance(List<InetAddress> targets, int start) {

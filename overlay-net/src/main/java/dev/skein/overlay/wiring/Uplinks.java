@@ -44,6 +44,11 @@ public final class Uplinks {
     return "169.254.%d.%d".formatted(64 + number / 256, number % 256);
   }
 
+  /// The uplink's name in the task's namespace.
+  static String innerName(SandboxRecord record) {
+    return record.getBridged() ? "eth0" : "gw0";
+  }
+
   /// Whether the task may open connections beyond its networks.
   static boolean leadsOut(SandboxRecord record) {
     return record.getBridged()
@@ -93,7 +98,7 @@ public final class Uplinks {
   void plug(Sandbox sandbox) throws IOException {
     var record = sandbox.record();
     var outer = PREFIX + record.getUplink();
-    var inner = record.getBridged() ? "eth0" : "gw0";
+    var inner = innerName(record);
     var address = CommandWords.address(address(record.getUplink()));
     var gateway = CommandWords.address(GATEWAY);
     if (mtu == 0) {
@@ -108,6 +113,7 @@ public final class Uplinks {
       sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
       task.route(inner, CommandWords.address("0.0.0.0"), 0, gateway);
+      ReturnPath.route(sandbox);
       Router.require(node.host());
       node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");
       node.host().disableIpv6(outer);

@@ -24,8 +24,8 @@ import dev.skein.cli.command.Flag;
 import dev.skein.cli.command.UsageException;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.format.Table;
+import dev.skein.model.TextFile;
 import java.io.IOException;
-import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -79,11 +79,7 @@ final class RunCommands {
     if (Files.isDirectory(path)) {
       throw new FailureException(file + " is a directory; give the file of an experiment");
     }
-    try {
-      return Files.readString(path);
-    } catch (CharacterCodingException e) {
-      throw new FailureException(file + " is no text in UTF-8");
-    }
+    return TextFile.read(path);
   }
 
   /// Checks where to write a report, before the work starts.

@@ -1,5 +1,7 @@
 package dev.skein.chaos.experiment;
 
+import dev.skein.model.UserText;
+
 /// A problem in an experiment's file.
 ///
 /// @param line from 1
@@ -8,6 +10,6 @@ public record Problem(int line, String message) {
 
   /// Formats the problem like a compiler's message.
   public String in(String file) {
-    return "%s:%d: %s".formatted(file, line, message);
+    return "%s:%d: %s".formatted(file, line, UserText.oneLine(message));
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.chaos.experiment;
 
+import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.model.GoDuration;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -12,10 +13,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.api.lowlevel.Compose;
-import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
 import org.snakeyaml.engine.v2.nodes.Node;
 import org.snakeyaml.engine.v2.nodes.ScalarNode;
@@ -43,20 +40,16 @@ public final class YamlField {
   public static YamlField parse(String name, String text, List<Problem> problems) {
     Node root = null;
     try {
-      var settings = LoadSettings.builder().setMaxAliasesForCollections(0).build();
       if (text.length() > CHARS_MAX) {
         problems.add(new Problem(1, "more than %d characters".formatted(CHARS_MAX)));
       } else {
-        root = new Compose(settings).composeString(text).orElse(null);
+        root = YamlDocument.parse(text);
         if (root == null) {
           problems.add(new Problem(1, "the file is empty"));
         }
       }
-    } catch (MarkedYamlEngineException e) {
-      var line = e.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
-      problems.add(new Problem(line, "this is not YAML: " + e.getProblem()));
-    } catch (YamlEngineException e) {
-      problems.add(new Problem(1, "this is not YAML: " + e.getMessage()));
+    } catch (YamlDocument.InvalidException e) {
+      problems.add(new Problem(e.line(), String.valueOf(e.getMessage())));
     }
     return new YamlField(name, root, problems);
   }
@@ -69,8 +62,7 @@ public final class YamlField {
   /// Reports a problem with this value, unless it is absent.
   public void wrong(String message) {
     if (node != null) {
-      problems.add(
-          new Problem(node.getStartMark().map(mark -> mark.getLine() + 1).orElse(1), message));
+      problems.add(new Problem(YamlDocument.line(node), message));
     }
   }
 

@@ -145,8 +145,11 @@ class ExperimentReaderTest {
   }
 
   @Test
-  void aliasesCantMakeAFileLarge() {
-    assertThat(problems(SMALLEST + "verify: &a [linearizable]\nabort: *a\n")).isNotEmpty();
+  void aStepMayBeRepeatedByAnAliasOrAMergeKey() {
+    var text = SMALLEST.replace("- {", "- &k {") + "  - *k\n  - {<<: *k, at: 9s}\n";
+    assertThat(good(text).method())
+        .extracting(step -> step.at().toSeconds())
+        .containsExactly(1L, 1L, 9L);
   }
 
   @Test

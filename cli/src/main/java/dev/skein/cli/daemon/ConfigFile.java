@@ -3,19 +3,20 @@ package dev.skein.cli.daemon;
 import dev.skein.cli.command.Arguments;
 import dev.skein.cli.command.FailureException;
 import dev.skein.cli.command.Flag;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.yaml.YamlDocument;
+import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.snakeyaml.engine.v2.api.Load;
-import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.constructor.ConstructYamlNull;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
-import org.snakeyaml.engine.v2.nodes.Tag;
-import org.snakeyaml.engine.v2.schema.FailsafeSchema;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 /// The daemon's configuration: a YAML map from the names of its flags to their values.
 final class ConfigFile {
@@ -30,24 +31,40 @@ final class ConfigFile {
   ///
   /// @throws FailureException naming the file and the setting, if one is unknown or invalid
   static void read(Path file, List<Flag> flags, Arguments arguments) throws IOException {
-    // The failsafe schema keeps every value as text, for the flag to parse.
-    var yaml =
-        new Load(
-            LoadSettings.builder()
-                .setSchema(new FailsafeSchema())
-                .setTagConstructors(Map.of(Tag.NULL, new ConstructYamlNull()))
-                .build());
-    try (var in = Files.newInputStream(file)) {
-      switch (yaml.loadFromInputStream(in)) {
-        case null -> {}
-        case Map<?, ?> settings ->
-            settings.forEach(
-                (name, value) -> set(flag(flags, String.valueOf(name)), value, arguments));
-        default -> throw new IllegalArgumentException("expected lines like 'hostname: web-1'");
+    try {
+      var root = YamlDocument.parse(TextFile.read(file));
+      if (root instanceof MappingNode settings) {
+        read(file, settings, flags, arguments);
+      } else if (root != null) {
+        throw failure(file, YamlDocument.line(root), "expected lines like 'hostname: web-1'");
       }
-    } catch (YamlEngineException | IllegalArgumentException e) {
-      throw new FailureException(file + ": " + e.getMessage());
+    } catch (YamlDocument.InvalidException e) {
+      throw failure(file, e.line(), e.getMessage());
     }
+  }
+
+  private static void read(Path file, MappingNode settings, List<Flag> flags, Arguments arguments)
+      throws FailureException {
+    var seen = new HashSet<String>();
+    for (var setting : settings.getValue()) {
+      try {
+        if (!(setting.getKeyNode() instanceof ScalarNode name)) {
+          throw new IllegalArgumentException("expected lines like 'hostname: web-1'");
+        }
+        if (!seen.add(name.getValue())) {
+          throw new IllegalArgumentException("duplicate key " + name.getValue());
+        }
+        set(flag(flags, name.getValue()), setting.getValueNode(), arguments);
+      } catch (IllegalArgumentException e) {
+        throw failure(file, YamlDocument.line(setting.getKeyNode()), e.getMessage());
+      }
+    }
+  }
+
+  private static FailureException failure(Path file, int line, @Nullable String problem) {
+    return new FailureException(
+        UserText.oneLine(
+            "%s: line %d: %s".formatted(file, line, Human.ellipsis(String.valueOf(problem), 300))));
   }
 
   private static Flag flag(List<Flag> flags, String name) {
@@ -63,25 +80,25 @@ final class ConfigFile {
                     "unknown setting '" + name + "': see 'skein daemon --help'"));
   }
 
-  private static void set(Flag flag, @Nullable Object value, Arguments arguments) {
+  private static void set(Flag flag, Node value, Arguments arguments) {
     if (arguments.has(flag.name())) {
       return;
     }
-    if (flag.repeatable() && value instanceof List<?> list) {
-      list.forEach(each -> arguments.option(flag, parse(flag, each)));
+    if (flag.repeatable() && value instanceof SequenceNode list) {
+      list.getValue().forEach(each -> arguments.option(flag, parse(flag, each)));
     } else {
       arguments.option(flag, parse(flag, value));
     }
   }
 
-  private static Object parse(Flag flag, @Nullable Object value) {
-    if (!(value instanceof String text) || text.isEmpty()) {
+  private static Object parse(Flag flag, Node value) {
+    if (!(value instanceof ScalarNode text) || text.getValue().isEmpty()) {
       throw new IllegalArgumentException(
           flag.name()
               + (flag.repeatable() ? " needs a list of " + flag.type() : " needs one value"));
     }
     try {
-      return flag.reader().apply(text);
+      return flag.reader().apply(text.getValue());
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(flag.name() + " " + e.getMessage(), e);
     }

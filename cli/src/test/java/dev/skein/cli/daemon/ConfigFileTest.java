@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.cli.command.Arguments;
 import dev.skein.cli.command.Flag;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -47,6 +48,8 @@ final class ConfigFileTest {
           force-new-cluster: true | only on the command line
           hostname=a | expected lines like
           {hostname: a, hostname: b} | duplicate key
+          {[a]: b} | expected lines like
+          hostname: *nothing | the alias *nothing names no value
           """)
   void aMistakeIsNamedWithItsFile(String text, String message) {
     assertThatThrownBy(() -> read(text)).hasMessageContainingAll("daemon.yaml: ", message);
@@ -57,5 +60,27 @@ final class ConfigFileTest {
         Files.writeString(directory.resolve("daemon.yaml"), text),
         new DaemonCommand().command().flags(),
         arguments);
+  }
+
+  @Test
+  void aFileFromWindowsIsReadAndAnotherEncodingIsNamed() throws IOException {
+    var file = directory.resolve("daemon.yaml");
+    var flags = new DaemonCommand().command().flags();
+    Files.writeString(
+        file, "\uFEFFhostname: &n café\r\nlabel:\r\n- *n\r\n", StandardCharsets.UTF_16LE);
+    ConfigFile.read(file, flags, arguments);
+    assertThat(arguments.text("hostname")).isEqualTo("café");
+    assertThat(arguments.texts("label")).containsExactly("café");
+    Files.writeString(file, "hostname: a\n# café\n", StandardCharsets.ISO_8859_1);
+    assertThatThrownBy(() -> ConfigFile.read(file, flags, arguments))
+        .hasMessage(file + ": line 2 is not UTF-8: save it as UTF-8");
+  }
+
+  @Test
+  void aFileBeyondTheLimitsIsRefusedInOneLine() {
+    assertThatThrownBy(() -> read("label: " + "[".repeat(3000)))
+        .hasMessageEndingWith("daemon.yaml: line 1: nested deeper than 32 levels");
+    assertThatThrownBy(() -> read("hostname: " + "x".repeat(5 << 20)))
+        .hasMessageEndingWith("daemon.yaml is longer than 1048576 bytes");
   }
 }

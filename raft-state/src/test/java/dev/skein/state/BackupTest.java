@@ -10,9 +10,11 @@ import dev.skein.state.seal.Passphrase;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -81,5 +83,28 @@ class BackupTest {
     var newer = file.clone();
     newer[8]++;
     refused(newer, PASSPHRASE, "update skein");
+  }
+
+  @Test
+  void aByteOrderMarkIsNoPartOfAPassphrase() throws IOException {
+    var out = new ByteArrayOutputStream();
+    var saved = ("\uFEFF" + PASSPHRASE + "\r\n").getBytes(StandardCharsets.UTF_16LE);
+    BACKUP.write(out, new Passphrase(saved), new SecureRandom());
+    var typed = new Passphrase(PASSPHRASE.getBytes(UTF_8));
+    assertThat(Backup.verify(new ByteArrayInputStream(out.toByteArray()), typed))
+        .isEqualTo(BACKUP.info());
+    refused(file, "\uFEFFten chars.", "12 to 1024");
+  }
+
+  @Test
+  void aBackupWhosePassphraseBeganWithAByteOrderMarkOpensWithAndWithoutIt() throws IOException {
+    // Only the first mark is dropped, so this seals as c23cf14b did with one mark.
+    var out = new ByteArrayOutputStream();
+    BACKUP.write(out, new Passphrase("\uFEFF\uFEFFten chars.".getBytes(UTF_8)), new SecureRandom());
+    for (var given : List.of("\uFEFFten chars.\n", "ten chars.")) {
+      var passphrase = Passphrase.existing(given.getBytes(UTF_8));
+      assertThat(Backup.verify(new ByteArrayInputStream(out.toByteArray()), passphrase))
+          .isEqualTo(BACKUP.info());
+    }
   }
 }

@@ -59,7 +59,7 @@ final class BackupRoutes {
 
   private Response backup(Request request) {
     var passphrase =
-        passphrase(Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase());
+        passphrase(Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), true);
     var backup = Backup.of(latest(), clock.instant());
     return new Response.Stream(
             "application/octet-stream",
@@ -89,13 +89,14 @@ final class BackupRoutes {
 
   private static Response inspect(Request request) {
     var passphrase =
-        passphrase(Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase());
+        passphrase(
+            Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), false);
     return receive(file -> ProtoJson.toJson(Backup.verify(file, passphrase)));
   }
 
   private Response restore(Request request) {
     var restore = Queries.body(request, RestoreRequest.getDefaultInstance());
-    var passphrase = passphrase(restore.getPassphrase());
+    var passphrase = passphrase(restore.getPassphrase(), false);
     var wait = Times.duration(restore.getRejoinWithin());
     if (wait.isNegative() || wait.compareTo(REJOIN_WITHIN_MAX) > 0) {
       throw badRequest(
@@ -125,9 +126,9 @@ final class BackupRoutes {
     return new Response.Empty(200);
   }
 
-  private static Passphrase passphrase(ByteString given) {
+  private static Passphrase passphrase(ByteString given, boolean isNew) {
     try {
-      return new Passphrase(given.toByteArray());
+      return isNew ? new Passphrase(given.toByteArray()) : Passphrase.existing(given.toByteArray());
     } catch (IOException e) {
       throw badRequest(String.valueOf(e.getMessage()));
     }

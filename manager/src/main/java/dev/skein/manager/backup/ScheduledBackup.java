@@ -115,7 +115,7 @@ record ScheduledBackup(
       var file =
           directory.add(
               Backup.of(state, now),
-              new Passphrase(secret.getSpec().getData().toByteArray()),
+              Passphrase.existing(secret.getSpec().getData().toByteArray()),
               random);
       status
           .setLastSuccessAt(Times.timestamp(now))

@@ -1,5 +1,6 @@
 package dev.skein.state.seal;
 
+import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -8,6 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import javax.crypto.SecretKeyFactory;
@@ -30,28 +32,52 @@ public final class Passphrase {
   /// OWASP's number for this hash. It is part of the format, so a file can't ask for more work.
   private static final int ITERATIONS = 210_000;
 
-  private final char[] text;
+  private static final byte[] BYTE_ORDER_MARK = "\uFEFF".getBytes(StandardCharsets.UTF_8);
 
-  /// @param bytes any bytes; line ends at their end don't count, so that typing and a file give the
-  ///     same passphrase
+  /// What may have sealed a backup, one character for each byte. The first seals new backups.
+  private final List<String> forms;
+
+  /// A passphrase for a new backup.
+  ///
+  /// @param bytes any bytes; a byte order mark with its encoding, and line ends at their end, don't
+  ///     count, so that typing and a file give the same passphrase
   /// @throws SealException unless 12 to 1024 bytes remain
   public Passphrase(byte[] bytes) throws SealException {
+    this(List.of(text(TextFile.unmarked(bytes))));
+  }
+
+  private Passphrase(List<String> candidates) throws SealException {
+    forms =
+        candidates.stream()
+            .filter(text -> text.length() >= BYTES_MIN && text.length() <= BYTES_MAX)
+            .distinct()
+            .toList();
+    if (forms.isEmpty()) {
+      throw new SealException(
+          "a passphrase must have %d to %d characters".formatted(BYTES_MIN, BYTES_MAX));
+    }
+  }
+
+  /// A passphrase that is in use already. The release c23cf14b took a file's byte order mark for a
+  /// part of the passphrase. Its backups open with that file, and with the text of a file in UTF-8.
+  public static Passphrase existing(byte[] bytes) throws SealException {
+    String plain = text(TextFile.unmarked(bytes));
+    return new Passphrase(List.of(plain, text(bytes), text(BYTE_ORDER_MARK) + plain));
+  }
+
+  private static String text(byte[] bytes) {
     int length = bytes.length;
     while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
       length--;
     }
-    if (length < BYTES_MIN || length > BYTES_MAX) {
-      throw new SealException(
-          "a passphrase must have %d to %d characters".formatted(BYTES_MIN, BYTES_MAX));
-    }
-    text = new String(bytes, 0, length, StandardCharsets.ISO_8859_1).toCharArray();
+    return new String(bytes, 0, length, StandardCharsets.ISO_8859_1);
   }
 
   /// Begins a sealed backup. Closing the result marks it as complete, and closes `out`.
   public OutputStream seal(OutputStream out, SecureRandom random) throws IOException {
     byte[] salt = new byte[SALT_BYTES];
     random.nextBytes(salt);
-    byte[] derived = derive(salt);
+    byte[] derived = derive(forms.getFirst(), salt);
     out.write(MAGIC);
     out.write(FORMAT);
     out.write(salt);
@@ -77,10 +103,7 @@ public final class Passphrase {
           "the backup has format %d, this program knows format %d: update skein on this node"
               .formatted(format, FORMAT));
     }
-    byte[] derived = derive(salt);
-    if (!MessageDigest.isEqual(check, check(derived))) {
-      throw new SealException("the passphrase is wrong, or the backup's first bytes are damaged");
-    }
+    byte[] derived = matching(salt, check);
     try {
       return new SealedInputStream(in, sealer(derived, new SecureRandom()), Sealer.Kind.BACKUP);
     } catch (SealException e) {
@@ -88,11 +111,22 @@ public final class Passphrase {
     }
   }
 
+  private byte[] matching(byte[] salt, byte[] check) throws SealException {
+    for (String text : forms) {
+      byte[] derived = derive(text, salt);
+      if (MessageDigest.isEqual(check, check(derived))) {
+        return derived;
+      }
+    }
+    throw new SealException("the passphrase is wrong, or the backup's first bytes are damaged");
+  }
+
   /// On a thread of its own: a virtual thread that computes this long keeps others from running,
   /// heartbeats among them.
-  private byte[] derive(byte[] salt) {
+  private static byte[] derive(String text, byte[] salt) {
     PBEKeySpec spec =
-        new PBEKeySpec(text, salt, ITERATIONS, (Keyring.KEY_BYTES + CHECK_BYTES) * Byte.SIZE);
+        new PBEKeySpec(
+            text.toCharArray(), salt, ITERATIONS, (Keyring.KEY_BYTES + CHECK_BYTES) * Byte.SIZE);
     return CompletableFuture.supplyAsync(
             () -> pbkdf2(spec), Thread.ofPlatform().daemon().name("passphrase")::start)
         .join();

@@ -2,6 +2,10 @@ package dev.skein.model;
 
 import static dev.skein.model.Mounts.require;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeviceMapping;
 import dev.skein.proto.v1.DriverConfig;
@@ -54,6 +58,8 @@ public final class ContainerSettings {
   private static final Pattern SIZE =
       Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,9})?) ?([kmg]?)i?b?");
   private static final int OOM_SCORE_MAX = 1_000;
+
+  private static final Pattern JSON_PLACE = Pattern.compile(" at line \\d+ column \\d+");
 
   private ContainerSettings() {}
 
@@ -171,10 +177,27 @@ public final class ContainerSettings {
     require(
         seccomp.equals("custom") != privileges.getSeccomp().getProfile().isEmpty(),
         "the seccomp mode custom needs a profile, and no other mode takes one");
+    if (seccomp.equals("custom")) {
+      checkProfile(privileges.getSeccomp().getProfile().toStringUtf8());
+    }
     var appArmor = privileges.getAppArmor().getMode();
     require(
         List.of("", "default", "disabled").contains(appArmor),
         "invalid AppArmor mode '" + appArmor + "': use default or disabled");
+  }
+
+  /// Parses a seccomp profile as nodes do, so that no task has to find the mistake.
+  private static void checkProfile(String text) {
+    try {
+      require(
+          JsonParser.parseString(text) instanceof JsonObject profile
+              && profile.get("defaultAction") instanceof JsonPrimitive,
+          "the seccomp profile is no JSON object with a defaultAction");
+    } catch (JsonParseException e) {
+      var place = JSON_PLACE.matcher(String.valueOf(e.getMessage()));
+      throw new IllegalArgumentException(
+          "the seccomp profile is not JSON" + (place.find() ? place.group() : ""), e);
+    }
   }
 
   private static void checkDevice(DeviceMapping device) {

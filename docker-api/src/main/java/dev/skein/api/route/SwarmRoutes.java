@@ -60,10 +60,6 @@ final class SwarmRoutes {
       locked.getSpecBuilder().getEncryptionConfigBuilder().setAutoLockManagers(true);
       init = locked.build();
     }
-    var name = init.getSpec().getName();
-    if (!name.isEmpty() && !name.equals("default")) {
-      throw badRequest("swarm spec must be named \"default\", not \"" + name + "\"");
-    }
     if (request.isDockers()
         && init.getForceNewCluster()
         && init.getListenAddr().equals(EVERYWHERE)) {

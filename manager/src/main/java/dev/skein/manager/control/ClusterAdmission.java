@@ -12,7 +12,6 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.PlacementStrategy;
-import dev.skein.proto.v1.RaftConfig;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -46,12 +45,6 @@ final class ClusterAdmission {
               ? BeyondDocker.kept(cluster.getSpec(), request.getSpec())
               : request.getSpec();
       check(spec);
-      var name = cluster.getSpec().getName();
-      if (!spec.getName().isEmpty() && !spec.getName().equals(name)) {
-        throw invalid(
-            "the swarm can't be renamed from \"%s\" to \"%s\": leave its name as it is",
-            name, spec.getName());
-      }
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
@@ -122,21 +115,6 @@ final class ClusterAdmission {
     cluster.setRootRotation(RootAuthority.of(cluster.getRootCa(), random).rotation(now));
   }
 
-  /// Accepts only Docker's defaults, which Docker's clients send back. Election timing and log
-  /// retention can't be set.
-  private static void checkRaft(RaftConfig raft) throws Rejection {
-    requireDefault("ElectionTick", raft.getElectionTick(), 10);
-    requireDefault("HeartbeatTick", raft.getHeartbeatTick(), 1);
-    requireDefault("LogEntriesForSlowFollowers", raft.getLogEntriesForSlowFollowers(), 500);
-    requireDefault("KeepOldSnapshots", raft.getKeepOldSnapshots(), 0);
-  }
-
-  private static void requireDefault(String name, long value, long usual) throws Rejection {
-    if (value != 0 && value != usual) {
-      throw invalid("Raft.%s %d: it can't be set; leave it out", name, value);
-    }
-  }
-
   static void check(ClusterSpec spec) throws Rejection {
     if (spec.getSerializedSize() > SpecLimits.SPEC_BYTES) {
       throw invalid(
@@ -155,7 +133,6 @@ final class ClusterAdmission {
           "unknown placement strategy %d: use spread or binpack",
           spec.getOrchestration().getPlacementStrategyValue());
     }
-    checkRaft(spec.getRaft());
     var ca = spec.getCaConfig();
     Durations.checkAtLeast(
         "certificate expiry",

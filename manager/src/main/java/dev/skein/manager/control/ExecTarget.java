@@ -27,7 +27,9 @@ public final class ExecTarget {
                 .thenComparingInt(Task::getSlot)
                 .thenComparing(Task::getId))
         .orElseThrow(
-            () -> Rejection.precondition("%s has no running task: see \"skein service ps\"", ref));
+            () ->
+                Rejection.precondition(
+                    "%s has no running task: see \"skein service ps SERVICE\"", ref));
   }
 
   private static Collection<Task> candidates(ClusterState state, String ref) throws Rejection {

@@ -1,5 +1,6 @@
 package dev.skein.manager.control;
 
+import dev.skein.manager.plan.TaskContent;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
@@ -33,10 +34,22 @@ final class LikelyMistakes {
     if (spec.getRollbackConfig().getFailureAction() == FailureAction.FAILURE_ACTION_ROLLBACK) {
       warnings.add("a rollback that fails is paused, not rolled back");
     }
+    if (TaskContent.isProcess(task)) {
+      inProcess(task.getContainerSpec(), warnings);
+    }
     inHealthcheck(task.getContainerSpec(), warnings);
     inFiles(task, warnings);
     task.getNetworksList().forEach(network -> inNetwork(network, warnings));
     return warnings;
+  }
+
+  private static void inProcess(ContainerSpec process, List<String> warnings) {
+    if (!process.getHostname().isEmpty()) {
+      warnings.add("the hostname has no effect: a process has its node's host name");
+    }
+    if (process.getGroupsCount() > 0) {
+      warnings.add("the groups have no effect: a process has its user's groups");
+    }
   }
 
   private static void inHealthcheck(ContainerSpec container, List<String> warnings) {

@@ -55,7 +55,6 @@ final class ServiceAdmission {
         ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(request.getSpec()));
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
-    TaskSpecRules.checkChange(TaskSpec.getDefaultInstance(), spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
     if (holder != null) {
       throw alreadyExists(
@@ -106,7 +105,6 @@ final class ServiceAdmission {
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
-      TaskSpecRules.checkChange(service.getSpec().getTaskTemplate(), spec.getTaskTemplate());
       PlacementRules.checkChange(
           service.getSpec().getTaskTemplate().getPlacement(),
           spec.getTaskTemplate().getPlacement());

@@ -64,23 +64,6 @@ final class TaskSpecRules {
     }
   }
 
-  /// Refuses what only containers have. A service that had it already keeps it.
-  static void checkChange(TaskSpec before, TaskSpec after) throws Rejection {
-    if (!TaskContent.isProcess(after)) {
-      return;
-    }
-    var had = before.getContainerSpec();
-    var given = after.getContainerSpec();
-    if (!given.getHostname().isEmpty() && !given.getHostname().equals(had.getHostname())) {
-      throw invalid(
-          "ContainerSpec: a process has its node's host name, got '%s': leave it out",
-          given.getHostname());
-    }
-    if (given.getGroupsCount() > 0 && !given.getGroupsList().equals(had.getGroupsList())) {
-      throw invalid("ContainerSpec: a process has its user's groups: leave others out");
-    }
-  }
-
   private static void checkImage(String image) throws Rejection {
     if (image.isEmpty()) {
       throw invalid("ContainerSpec: image reference must be provided");

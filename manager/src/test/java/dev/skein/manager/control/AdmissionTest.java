@@ -429,17 +429,15 @@ class AdmissionTest {
   // ---- Cluster
 
   @Test
-  void theClusterKeepsItsNameAndRaftItsTiming() {
-    var name = Objects.requireNonNull(state().cluster()).getSpec().getName();
-    admit(cluster(ClusterSpec.newBuilder().setName(name).build()));
-    assertThat(refusal(cluster(ClusterSpec.newBuilder().setName("other").build())))
-        .contains("can't be renamed")
-        .contains("other");
-    var usual = ClusterSpec.newBuilder();
-    usual.getRaftBuilder().setElectionTick(10).setHeartbeatTick(1).setSnapshotInterval(500);
-    admit(cluster(usual.build()));
-    usual.getRaftBuilder().setElectionTick(3);
-    assertThat(refusal(cluster(usual.build()))).contains("Raft.ElectionTick 3");
+  void theClusterStoresItsNameAndRaftSettingsThatHaveNoEffect() {
+    var spec = ClusterSpec.newBuilder().setName("other");
+    spec.getRaftBuilder()
+        .setElectionTick(3)
+        .setHeartbeatTick(2)
+        .setKeepOldSnapshots(2)
+        .setLogEntriesForSlowFollowers(7);
+    admit(cluster(spec.build()));
+    assertThat(Objects.requireNonNull(state().cluster()).getSpec()).isEqualTo(spec.build());
   }
 
   @Test

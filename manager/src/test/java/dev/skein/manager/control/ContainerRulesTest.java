@@ -44,6 +44,8 @@ class ContainerRulesTest {
           hosts: 'db 10.0.0.1' | invalid host
           dns_config {nameservers: '10.1'} | must be an IP address
           privileges {seccomp {mode: 'custom'}} | needs a profile
+          privileges {seccomp {mode: 'custom' profile: '{"defaultAction": "a",}'}} | not JSON at line 1
+          privileges {seccomp {mode: 'custom' profile: '{"syscalls": []}'}} | with a defaultAction
           """)
   void invalidSettingsAreRefusedWithTheReason(String settings, String reason) throws Exception {
     var spec = container(settings);

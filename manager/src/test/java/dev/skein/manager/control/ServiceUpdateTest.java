@@ -91,15 +91,20 @@ class ServiceUpdateTest {
   }
 
   @Test
-  void whatOnlyContainersHaveIsNotGivenToAProcess() throws Rejection {
+  void aHostnameAndGroupsOfAProcessGetAWarning() throws Rejection {
     create(Specs.web());
     var named = Specs.web().toBuilder();
     named.getTaskTemplateBuilder().getContainerSpecBuilder().setHostname("box");
-    assertThatThrownBy(() -> update(named.build()))
-        .hasMessageContaining("its node's host name, got 'box'");
+    assertThat(update(named.build()).warnings())
+        .singleElement()
+        .asString()
+        .contains("its node's host name");
     var grouped = Specs.web().toBuilder();
     grouped.getTaskTemplateBuilder().getContainerSpecBuilder().addGroups("tape");
-    assertThatThrownBy(() -> update(grouped.build())).hasMessageContaining("has its user's groups");
+    assertThat(update(grouped.build()).warnings())
+        .singleElement()
+        .asString()
+        .contains("its user's groups");
   }
 
   private static ServiceSpec placed(String constraint, String spread) {

@@ -1,6 +1,7 @@
 package dev.skein.node;
 
 import dev.skein.api.ApiException;
+import dev.skein.model.UserText;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.UnlockKey;
@@ -19,7 +20,7 @@ final class Autolock {
   /// @throws ApiException 400 for a malformed key and 401 for a wrong one, as in Docker
   static void unlock(IdentityStore store, String key) throws IOException {
     try {
-      store.unlock(new UnlockKey(key.strip()));
+      store.unlock(new UnlockKey(UserText.pasted(key)));
     } catch (IllegalArgumentException e) {
       throw new ApiException(400, String.valueOf(e.getMessage()));
     } catch (SealException e) {

@@ -2,6 +2,7 @@ package dev.skein.node;
 
 import dev.skein.api.ApiException;
 import dev.skein.model.Defaults;
+import dev.skein.model.UserText;
 import dev.skein.overlay.NodeAddress;
 import dev.skein.proto.v1.NodeRecord;
 import java.io.IOException;
@@ -31,14 +32,16 @@ record NodeAddresses(String listenHost, String advertiseHost, int port) {
   ///
   /// @throws ApiException 400, with advice, if an address is invalid or ambiguous
   static NodeAddresses resolve(String listen, String advertise) {
-    return resolve(listen, advertise, ANY, PORT_DEFAULT);
+    return resolve(UserText.pasted(listen), UserText.pasted(advertise), ANY, PORT_DEFAULT);
   }
 
   /// These addresses, with non-empty `--listen-addr` and `--advertise-addr` replacing theirs.
   ///
   /// @throws ApiException as [#resolve]
   NodeAddresses changed(String listen, String advertise) {
-    return resolve(listen, advertise.isEmpty() ? advertiseHost : advertise, listenHost, port);
+    var shown = UserText.pasted(advertise);
+    return resolve(
+        UserText.pasted(listen), shown.isEmpty() ? advertiseHost : shown, listenHost, port);
   }
 
   private static NodeAddresses resolve(
@@ -167,7 +170,8 @@ record NodeAddresses(String listenHost, String advertiseHost, int port) {
   }
 
   /// A manager's address from the user, with the default port if it has none.
-  static String withPort(String address) {
+  static String withPort(String given) {
+    var address = UserText.pasted(given);
     var bracket = address.lastIndexOf(']');
     return address.indexOf(':', bracket + 1) >= 0 ? address : address + ":" + PORT_DEFAULT;
   }

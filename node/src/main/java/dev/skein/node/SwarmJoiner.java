@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import dev.skein.api.ApiException;
 import dev.skein.manager.ca.JoinToken;
 import dev.skein.model.Defaults;
+import dev.skein.model.UserText;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.Identity;
 import dev.skein.proto.v1.IssueCertificateRequest;
@@ -63,7 +64,7 @@ final class SwarmJoiner {
   Joined join(JoinRequest request) throws Exception {
     JoinToken token;
     try {
-      token = JoinToken.parse(request.getJoinToken());
+      token = JoinToken.parse(UserText.pasted(request.getJoinToken()));
     } catch (IllegalArgumentException e) {
       throw new ApiException(500, "invalid join token");
     }

@@ -41,4 +41,11 @@ final class NodeAddressesTest {
         .isInstanceOf(ApiException.class)
         .hasMessageContaining("the advertised port 9 is not the listen port 7387");
   }
+
+  @Test
+  void aPastedAddressMayHaveSpacesAndALineEnd() {
+    assertThat(NodeAddresses.resolve(" 127.0.43.2:7387\r", "\u00a0127.0.43.2\r\n"))
+        .isEqualTo(new NodeAddresses("127.0.43.2", "127.0.43.2", 7387));
+    assertThat(NodeAddresses.withPort("\uFEFF10.0.0.1\r")).isEqualTo("10.0.0.1:2377");
+  }
 }

@@ -139,7 +139,7 @@ final class MembershipStoryTest {
     assertThat(present).isNotEqualTo(former);
     n5.cli().ok("swarm", "leave");
     assertThat(CLUSTER.joinWith(n5, n1, former).failed().err()).contains("token");
-    CLUSTER.joinWith(n5, n1, present).ok();
+    CLUSTER.joinWith(n5, n1, " " + present + "\r").ok();
     Await.soon(
         "the former n5 is down",
         () ->

@@ -63,7 +63,9 @@ final class ClusterChecks {
             ? "the last good one is %d h %d min old (%s on %s)"
                 .formatted(age.toHours(), age.toMinutesPart(), status.getFile(), status.getNode())
             : "none has succeeded yet";
-    var advice = ". Make one now with \"skein swarm backup FILE\".";
+    var advice =
+        ". Make one now with \"skein swarm backup FILE\"; this check counts only scheduled"
+            + " backups.";
     if (!status.getError().isEmpty()) {
       return failure("backup", seen + "; the last attempt failed: " + status.getError() + advice);
     }
@@ -93,7 +95,9 @@ final class ClusterChecks {
     }
     var seen = new StringJoiner("; ");
     nodes.forEach((version, names) -> seen.add(version + " on " + some(names)));
-    return warning("versions", seen + ". Bring all nodes to one version: \"skein swarm upgrade\".");
+    return warning(
+        "versions",
+        seen + ". Bring all nodes to one version: \"skein swarm upgrade --package FILE\".");
   }
 
   private static Finding services(ClusterState state, Instant now) {

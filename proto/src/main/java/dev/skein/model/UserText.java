@@ -18,8 +18,15 @@ public final class UserText {
   }
 
   private static String escaped(String text, boolean lines) {
-    var shown = new StringBuilder(text.length());
-    for (var i = 0; i < text.length(); i++) {
+    var plain = 0;
+    while (plain < text.length() && !isControl(text.charAt(plain))) {
+      plain++;
+    }
+    if (plain == text.length()) {
+      return text;
+    }
+    var shown = new StringBuilder(text.length()).append(text, 0, plain);
+    for (var i = plain; i < text.length(); i++) {
       var c = text.charAt(i);
       if (!isControl(c) || (lines && (c == '\n' || c == '\t'))) {
         shown.append(c);

@@ -13,7 +13,32 @@ import org.jspecify.annotations.Nullable;
 /// Finds the local cluster of `skein dev up`, so that commands reach it without `SKEIN_HOST` on a
 /// machine without a daemon of its own.
 public final class DevClusterFinder {
+  /// How the loopback addresses of local clusters begin.
+  public static final String LOOPBACK = "127.77.";
+
   private DevClusterFinder() {}
+
+  /// The address for a daemon that enters a swarm, if the machine's own address would not do: the
+  /// nodes of a local cluster share the machine, so each needs an address of its own.
+  ///
+  /// @param manager the address that the daemon joins; empty if it founds a swarm
+  /// @return null unless the daemon is a node of the local cluster, or joins one
+  public static @Nullable String address(
+      Endpoint daemon, String manager, Map<String, String> environment) throws IOException {
+    if (!(daemon instanceof Endpoint.Unix unix)) {
+      return null;
+    }
+    Path socket = Path.of(unix.path()).toAbsolutePath().normalize();
+    Path own = socket.resolveSibling("address");
+    if (socket.startsWith(root(environment)) && Files.isRegularFile(own)) {
+      return Files.readString(own).strip();
+    }
+    // The same daemon gets the same address again.
+    int hash = socket.toString().hashCode();
+    return manager.startsWith(LOOPBACK)
+        ? "127.78." + Math.floorMod(hash >> 8, 256) + "." + (1 + Math.floorMod(hash, 254))
+        : null;
+  }
 
   /// The directory of the user's local cluster; need not exist.
   public static Path root(Map<String, String> environment) {

@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import dev.skein.model.UserText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -78,7 +79,8 @@ public sealed interface Endpoint {
 
   private static @Nullable String given(@Nullable String flag, Map<String, String> environment) {
     String text = flag == null || flag.isEmpty() ? environment.get("SKEIN_HOST") : flag;
-    return text == null || text.isEmpty() ? null : text;
+    String host = text == null ? "" : UserText.pasted(text);
+    return host.isEmpty() ? null : host;
   }
 
   private static @Nullable Path socket(Map<String, String> environment, boolean root) {

@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.cli.format.Json;
 import dev.skein.model.ImageName;
+import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -26,7 +27,7 @@ public final class LoginStore {
     String directory = environment.getOrDefault("DOCKER_CONFIG", "");
     String home = environment.getOrDefault("HOME", System.getProperty("user.home", ""));
     file = Path.of(directory.isEmpty() ? home + "/.docker" : directory, "config.json");
-    config = object(Files.exists(file) ? Files.readString(file) : "", file.toString());
+    config = object(Files.exists(file) ? TextFile.read(file) : "", file.toString());
   }
 
   private static JsonObject object(String text, String source) throws IOException {

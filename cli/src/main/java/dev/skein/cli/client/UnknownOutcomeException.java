@@ -27,6 +27,11 @@ public final class UnknownOutcomeException extends IOException {
         return "skein " + kind + (name.equals("create") ? " ls" : " inspect --pretty " + name);
       }
     }
+    for (String kind : new String[] {"network", "volume", "image"}) {
+      if (path.startsWith("/" + kind + "s/")) {
+        return "skein " + kind + " ls";
+      }
+    }
     return "skein info";
   }
 }

@@ -18,16 +18,6 @@ import picocli.CommandLine.UnmatchedArgumentException;
 final class ArgumentParser {
   private static final String END_OF_OPTIONS = "--";
 
-  /// Gives a switch without `=` its value. Otherwise picocli would take the next word if that is
-  /// `true` or `false`, which are also programs.
-  private static final CommandLine.IParameterPreprocessor ON =
-      (words, _, _, place) -> {
-        if (" ".equals(place.get("separator"))) {
-          words.push("true");
-        }
-        return false;
-      };
-
   private final List<Flag> flags;
   private final boolean interspersed;
 
@@ -39,14 +29,35 @@ final class ArgumentParser {
 
   /// Parses a command's words.
   ///
+  /// @param argumentsMin how many arguments the command needs; switches leave it these
   /// @throws UsageException for an unknown option, or a missing or invalid value
+  Arguments parse(List<String> words, int argumentsMin) {
+    SwitchValues values =
+        new SwitchValues(interspersed ? 0 : Math.max(1, argumentsMin), Integer.MAX_VALUE);
+    Arguments parsed = parse(words, values);
+    int missing = argumentsMin - parsed.positional().size();
+    if (interspersed && missing > 0 && missing <= values.taken().size()) {
+      values = new SwitchValues(0, values.taken().size() - missing);
+      parsed = parse(words, values);
+    }
+    for (String taken : values.taken()) {
+      parsed.warn("\"%s\" is read as %s".formatted(taken.replace('=', ' '), taken));
+    }
+    return parsed;
+  }
+
+  /// As above, for a command that needs no argument.
   Arguments parse(List<String> words) {
+    return parse(words, 0);
+  }
+
+  private Arguments parse(List<String> words, SwitchValues values) {
     int end = interspersed ? words.indexOf(END_OF_OPTIONS) : -1;
     List<String> read = end < 0 ? words : words.subList(0, end);
     Arguments parsed = new Arguments();
     try {
       // Take words literally: no @files.
-      CommandLine line = new CommandLine(spec()).setExpandAtFiles(false);
+      CommandLine line = new CommandLine(spec(values)).setExpandAtFiles(false);
       CommandLine.ParseResult result = line.parseArgs(read.toArray(String[]::new));
       for (Flag flag : flags) {
         OptionSpec option = result.matchedOption(END_OF_OPTIONS + flag.name());
@@ -75,6 +86,10 @@ final class ArgumentParser {
   }
 
   CommandSpec spec() {
+    return spec(new SwitchValues(0, 0));
+  }
+
+  private CommandSpec spec(SwitchValues values) {
     CommandSpec spec = CommandSpec.create();
     spec.parser()
         .overwrittenOptionsAllowed(true)
@@ -91,7 +106,7 @@ final class ArgumentParser {
               : OptionSpec.builder(name, "-" + flag.shorthand());
       spec.addOption(
           flag.isSwitch()
-              ? option.type(boolean.class).arity("0..1").preprocessor(ON).build()
+              ? option.type(boolean.class).arity("0..1").preprocessor(values).build()
               : option
                   .type(List.class)
                   .auxiliaryTypes(String.class)
@@ -143,6 +158,9 @@ final class ArgumentParser {
       String value = flag.isSwitch() && text.isEmpty() ? "true" : text;
       try {
         parsed.option(flag, flag.reader().apply(value));
+        if (flag.type().equals("uint")) {
+          parsed.warnOfSign(value);
+        }
       } catch (IllegalArgumentException e) {
         throw new UsageException(
             "invalid argument \"%s\" for \"%s\" flag: %s"

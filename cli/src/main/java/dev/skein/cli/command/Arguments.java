@@ -4,15 +4,18 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// A command's parsed options and its arguments.
 public final class Arguments {
   private final Map<String, List<Object>> options = new LinkedHashMap<>();
   private final List<String> positional = new ArrayList<>();
+  private final Set<String> warnings = new LinkedHashSet<>();
   private int separator = -1;
 
   /// Records a parsed value of an option.
@@ -40,6 +43,48 @@ public final class Arguments {
   /// The first given option outside `names`, or null.
   public @Nullable String otherThan(Set<String> names) {
     return options.keySet().stream().filter(name -> !names.contains(name)).findFirst().orElse(null);
+  }
+
+  /// Notes that a part of the command line does not do what it seems to.
+  void warn(String warning) {
+    warnings.add(warning);
+  }
+
+  /// Warns if a count has a plus sign, which could mean "so many more".
+  void warnOfSign(String count) {
+    if (count.startsWith("+")) {
+      warn("%1$s means %2$s, not %2$s more".formatted(count, count.substring(1)));
+    }
+  }
+
+  /// Prints the warnings so far, and forgets them.
+  void printWarnings(CommandContext context) {
+    warnings.forEach(context::warn);
+    warnings.clear();
+    context.err().flush();
+  }
+
+  /// Warns of the given options that `flag` leaves without effect: all but itself and `allowed`.
+  void warnOfOthers(String flag, String... allowed) {
+    for (String name : options.keySet()) {
+      if (!name.equals(flag) && !List.of(allowed).contains(name)) {
+        warn("--" + name + " has no effect with --" + flag);
+      }
+    }
+  }
+
+  /// Applies a repeatable option that removes from a service. A value that removes nothing may be
+  /// mistyped, and gets a warning.
+  ///
+  /// @param removal removes what a value names, and tells whether there was any
+  void remove(String flag, Predicate<String> removal) {
+    for (String text : new LinkedHashSet<>(texts(flag))) {
+      if (!removal.test(text)) {
+        // The value of a variable may be a secret.
+        String shown = flag.equals("env-rm") ? text.replaceFirst("(?s)=.*", "=…") : text;
+        warn("--%s removes nothing: the service has no \"%s\"".formatted(flag, shown));
+      }
+    }
   }
 
   /// Whether the switch is on: given, and not as `=false`.

@@ -71,7 +71,7 @@ final class AuditCommand {
     }
     JsonArray warnings = Json.array(answer, "Warnings");
     for (JsonElement warning : warnings) {
-      context.err().println("Incomplete: " + warning.getAsString());
+      context.printError("Incomplete: " + warning.getAsString());
     }
     return warnings.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
   }

@@ -33,7 +33,9 @@ final class BackupFlags {
       if (schedules(arguments)) {
         throw new UsageException("--backup-rm and other --backup options do not go together");
       }
-      spec.remove("Backup");
+      if (spec.remove("Backup") == null) {
+        arguments.warn("--backup-rm removes nothing: the swarm has no schedule for backups");
+      }
     }
     arguments.copy("backup-schedule", spec, "Backup.Schedule");
     arguments.copy("backup-dir", spec, "Backup.Directory");

@@ -3,6 +3,7 @@ package dev.skein.cli.command;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
+import dev.skein.model.UserText;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -91,9 +92,19 @@ public final class CommandContext {
     return out;
   }
 
-  /// Prints a line to standard output.
+  /// Prints a line to standard output. Control characters other than newlines and tabs are escaped.
   public void println(String line) {
-    out.println(line);
+    out.println(UserText.lines(line));
+  }
+
+  /// Prints a message to standard error, on one line whatever it quotes.
+  public void printError(String message) {
+    err.println(UserText.oneLine(message));
+  }
+
+  /// Prints a warning as [#printError] does.
+  public void warn(String warning) {
+    printError("Warning: " + warning);
   }
 
   /// Standard error.

@@ -13,8 +13,9 @@ import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.progress.ServiceProgress;
-import dev.skein.cli.value.InputFile;
 import dev.skein.cli.value.KeyValue;
+import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -102,7 +103,7 @@ enum ConfigCommands {
     byte[] data =
         file.equals("-")
             ? System.in.readNBytes(bytesLimit)
-            : InputFile.read(Path.of(file), bytesLimit);
+            : TextFile.firstBytes(Path.of(file), bytesLimit);
     if (data.length == bytesLimit) {
       throw new FailureException(noun + " data must be less than " + bytesLimit + " bytes");
     }
@@ -251,7 +252,9 @@ enum ConfigCommands {
     }
     sheet.heading("Data");
     byte[] data = Base64.getDecoder().decode(Json.text(config, "Spec.Data"));
-    return sheet + new String(data, StandardCharsets.UTF_8) + "\n";
+    return sheet
+        + UserText.lines(new String(data, StandardCharsets.UTF_8).replace("\r\n", "\n"))
+        + "\n";
   }
 
   private Leaf rm() {

@@ -6,9 +6,9 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.ContainerValues;
-import dev.skein.cli.value.InputFile;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.MountOption;
+import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -106,7 +106,7 @@ final class ContainerFlags {
       flags.add(Flag.list(option.name + "-rm", "list", "Remove " + option.what + by));
     }
     flags.add(sysctl("sysctl-add"));
-    flags.add(Flag.list("sysctl-rm", "list", "Remove a kernel setting").reading(KeyValue::parse));
+    flags.add(Flag.list("sysctl-rm", "list", "Remove a kernel setting"));
     flags.addAll(common());
     return flags;
   }
@@ -180,12 +180,11 @@ final class ContainerFlags {
       return;
     }
     try {
-      // The daemon refuses a profile that fills a whole spec.
-      byte[] profile = InputFile.read(Path.of(value), PROFILE_BYTES_MAX);
+      byte[] profile = TextFile.bytes(Path.of(value), PROFILE_BYTES_MAX);
       options.addProperty("Mode", "custom");
       options.addProperty("Profile", Base64.getEncoder().encodeToString(profile));
     } catch (IOException e) {
-      throw new IllegalArgumentException(e.getMessage(), e);
+      throw new IllegalArgumentException(Program.message(e), e);
     }
   }
 
@@ -198,9 +197,9 @@ final class ContainerFlags {
             set(spec, path, new JsonPrimitive(arguments.is(flag)));
           }
         });
-    for (KeyValue gone : arguments.all("sysctl-rm", KeyValue.class)) {
-      Json.object(spec, CONTAINER + "Sysctls").remove(gone.key());
-    }
+    arguments.remove(
+        "sysctl-rm",
+        gone -> Json.object(spec, CONTAINER + "Sysctls").remove(gone.split("=", 2)[0]) != null);
     put(spec, CONTAINER + "Sysctls", arguments.all("sysctl", KeyValue.class));
     put(spec, CONTAINER + "Sysctls", arguments.all("sysctl-add", KeyValue.class));
     capabilities(spec, arguments.texts("cap-add"), arguments.texts("cap-drop"));
@@ -227,13 +226,12 @@ final class ContainerFlags {
   private static void edit(JsonObject spec, Arguments arguments, ListOption option) {
     JsonArray array = Json.array(spec, CONTAINER + option.path);
     List<JsonElement> entries = array.asList();
-    for (String gone : arguments.texts(option.name + "-rm")) {
-      if (option.name.equals("host")) {
-        removeHost(entries, gone);
-      } else {
-        entries.removeIf(entry -> option.identity(entry).equals(gone));
-      }
-    }
+    arguments.remove(
+        option.name + "-rm",
+        gone ->
+            option.name.equals("host")
+                ? removeHost(entries, gone)
+                : entries.removeIf(entry -> option.identity(entry).equals(gone)));
     entries.addAll(arguments.all(option.name, JsonElement.class));
     for (JsonElement added : arguments.all(option.name + "-add", JsonElement.class)) {
       int at = entries.stream().map(option::identity).toList().indexOf(option.identity(added));
@@ -249,13 +247,15 @@ final class ContainerFlags {
   }
 
   /// Removes `NAME[:ADDRESS]` from lines of `/etc/hosts`. A line goes with its last name.
-  private static void removeHost(List<JsonElement> lines, String gone) {
+  private static boolean removeHost(List<JsonElement> lines, String gone) {
+    boolean removed = false;
     String[] host = gone.replace("[", "").replace("]", "").split("[=:]", 2);
     for (var each = lines.listIterator(); each.hasNext(); ) {
       List<String> names =
           new ArrayList<>(List.of(each.next().getAsString().strip().split("\\s+", -1)));
       String address = names.removeFirst();
       if ((host.length == 1 || host[1].equals(address)) && names.removeIf(host[0]::equals)) {
+        removed = true;
         if (names.isEmpty()) {
           each.remove();
         } else {
@@ -263,6 +263,7 @@ final class ContainerFlags {
         }
       }
     }
+    return removed;
   }
 
   /// As in Docker, adding a dropped capability only undoes the drop, and the reverse. `RESET`

@@ -10,6 +10,7 @@ import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.value.Timestamp;
+import dev.skein.model.UserText;
 import dev.skein.model.template.Template;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -68,7 +69,7 @@ final class EventsCommand {
             new InputStreamReader(client.stream(query.toString()).body(), StandardCharsets.UTF_8)) {
       Json.Sequence events = new Json.Sequence(reader);
       for (JsonElement event = events.next(); event != null; event = events.next()) {
-        context.println(line(event, format, template, zone));
+        context.out().println(line(event, format, template, zone));
         context.out().flush();
         if (context.out().checkError()) {
           return ExitCode.SUCCESS;
@@ -96,7 +97,7 @@ final class EventsCommand {
   private static String line(
       JsonElement event, @Nullable String format, @Nullable Template template, ZoneId zone) {
     if (template != null) {
-      return template.apply(withDockersNames(event));
+      return Listing.line(template, withDockersNames(event));
     }
     return "json".equals(format) ? Json.write(event) : line(event, zone);
   }
@@ -138,6 +139,6 @@ final class EventsCommand {
       }
       line.append(all);
     }
-    return line.toString();
+    return UserText.oneLine(line.toString());
   }
 }

@@ -43,21 +43,21 @@ final class FileFlags {
     for (String noun : NOUNS) {
       List<FileOption> added =
           arguments.all(arguments.has(noun) ? noun : noun + "-add", FileOption.class);
-      List<String> removed = arguments.texts(noun + "-rm");
-      if (added.isEmpty() && removed.isEmpty()) {
+      if (added.isEmpty() && !arguments.has(noun + "-rm")) {
         continue;
       }
       JsonArray references = references(spec, noun);
+      arguments.remove(
+          noun + "-rm", gone -> references.asList().removeIf(old -> name(old, noun).equals(gone)));
       references
           .asList()
           .removeIf(
               old ->
-                  removed.contains(name(old, noun))
-                      || added.stream()
-                          .anyMatch(
-                              option ->
-                                  option.source().equals(name(old, noun))
-                                      && option.target().equals(Json.text(old, "File.Name"))));
+                  added.stream()
+                      .anyMatch(
+                          option ->
+                              option.source().equals(name(old, noun))
+                                  && option.target().equals(Json.text(old, "File.Name"))));
       for (FileOption option : added) {
         references.add(reference(noun, option, client));
       }

@@ -113,14 +113,15 @@ public record Flag(
     return shorthand == 0 ? "--" + name : "-" + shorthand + ", --" + name;
   }
 
-  /// Parses a whole number from 0. Only digits: `+1` could mean "one more".
+  /// Parses a whole number from 0.
   public static Long readUnsigned(String text) {
     try {
-      if (text.matches("[0-9]+")) {
-        return Long.parseLong(text);
+      long value = Long.parseLong(text);
+      if (value >= 0) {
+        return value;
       }
     } catch (NumberFormatException e) {
-      // Too large; reported below.
+      // Reported below.
     }
     throw new IllegalArgumentException("must be a whole number, 0 or more");
   }

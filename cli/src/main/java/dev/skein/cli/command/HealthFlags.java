@@ -74,7 +74,7 @@ final class HealthFlags {
     if (arguments.is("no-healthcheck")) {
       for (Flag flag : flags()) {
         if (!flag.isSwitch() && arguments.has(flag.name())) {
-          throw new UsageException("--" + flag.name() + " does not go with --no-healthcheck");
+          arguments.warn("--" + flag.name() + " has no effect with --no-healthcheck");
         }
       }
       JsonObject none = new JsonObject();
@@ -113,10 +113,10 @@ final class HealthFlags {
     Long value = arguments.get(flag, Long.class);
     if (value != null) {
       if (array(List.of("NONE")).equals(Json.at(spec, CHECK + ".Test"))) {
-        throw new UsageException(
+        arguments.warn(
             "--"
                 + flag
-                + " would do nothing, because the service has --no-healthcheck: give it a check"
+                + " has no effect, because the service has --no-healthcheck: give it a check"
                 + " too, with --health-cmd, --health-http or --health-tcp");
       }
       Json.make(spec, CHECK).addProperty(field, value);

@@ -105,13 +105,11 @@ final class ImagePinning {
     } catch (ApiException e) {
       // The request that follows tells if this node is in no swarm.
       if (e.status() != 503) {
-        context
-            .err()
-            .println(
-                "WARNING: the digest of "
-                    + image
-                    + " could not be looked up, so nodes may run different versions of it: "
-                    + e.getMessage());
+        context.printError(
+            "WARNING: the digest of "
+                + image
+                + " could not be looked up, so nodes may run different versions of it: "
+                + e.getMessage());
       }
       return;
     }

@@ -35,7 +35,7 @@ final class InfoCommand {
     } else if (format.equals("json")) {
       context.println(Json.write(info));
     } else {
-      context.println(Template.parse(Listing.unescape(format), false).apply(info));
+      context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
     }
     return ExitCode.SUCCESS;
   }

@@ -85,13 +85,13 @@ final class Inspection {
         separator = "\n";
       }
     } else if (template != null) {
-      found.forEach(object -> context.println(template.apply(object)));
+      found.forEach(object -> context.out().println(template.apply(object)));
     } else if (format != null) {
       found.forEach(object -> context.println(Json.write(object)));
     } else {
       context.println(Json.writeIndented(found));
     }
-    missing.forEach(context.err()::println);
+    missing.forEach(context::printError);
     return missing.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
   }
 }

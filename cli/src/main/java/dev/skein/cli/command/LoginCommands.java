@@ -6,6 +6,8 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LoginStore;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.model.ImageName;
+import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +34,8 @@ final class LoginCommands {
   }
 
   private static String host(Arguments arguments) {
-    return ImageName.hostOf(arguments.positional().isEmpty() ? "" : arguments.argument(0));
+    return ImageName.hostOf(
+        arguments.positional().isEmpty() ? "" : UserText.pasted(arguments.argument(0)));
   }
 
   private static int logIn(CommandContext context, Arguments arguments) throws IOException {
@@ -77,7 +80,8 @@ final class LoginCommands {
       if (bytes.length > PASSWORD_BYTES_MAX) {
         throw new UsageException("the password is longer than " + PASSWORD_BYTES_MAX + " bytes");
       }
-      return new String(bytes, StandardCharsets.UTF_8).replaceFirst("\r?\n$", "");
+      return new String(TextFile.unmarked(bytes), StandardCharsets.UTF_8)
+          .replaceFirst("\r?\n$", "");
     }
     char[] typed = console(context).readPassword("Password: ");
     return typed == null ? "" : new String(typed);

@@ -61,7 +61,7 @@ final class NetworkCreate {
     Json.make(spec, "IPAM").add("Config", subnets(arguments));
     JsonElement created = client.post("/networks/create", spec);
     if (!Json.text(created, "Warning").isEmpty()) {
-      context.err().println("Warning: " + Json.text(created, "Warning"));
+      context.warn(Json.text(created, "Warning"));
     }
     context.println(Json.text(created, "Id"));
     return ExitCode.SUCCESS;

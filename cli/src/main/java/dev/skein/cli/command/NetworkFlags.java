@@ -8,7 +8,9 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /// The options by which services join networks.
 final class NetworkFlags {
@@ -72,11 +74,16 @@ final class NetworkFlags {
 
   /// Applies `--network-rm`. An id works even if the network no longer exists.
   static void remove(JsonObject spec, Arguments arguments, EngineClient client) throws IOException {
+    Map<String, String> ids = new HashMap<>();
     for (String name : arguments.texts("network-rm")) {
-      if (!remove(spec, name)) {
-        remove(spec, Json.text(client.object(Query.of("/networks", name).toString()), "Id"));
-      }
+      boolean isId =
+          Json.array(spec, "TaskTemplate.Networks").asList().stream()
+              .anyMatch(each -> Json.text(each, "Target").equals(name));
+      ids.put(
+          name,
+          isId ? name : Json.text(client.object(Query.of("/networks", name).toString()), "Id"));
     }
+    arguments.remove("network-rm", name -> remove(spec, ids.getOrDefault(name, name)));
   }
 
   private static boolean remove(JsonObject spec, String id) {

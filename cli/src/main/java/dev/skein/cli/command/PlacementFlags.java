@@ -1,7 +1,6 @@
 package dev.skein.cli.command;
 
 import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.KeyValue;
@@ -57,17 +56,12 @@ final class PlacementFlags {
     arguments.copy("placement-strategy", spec, "TaskTemplate.Placement.Strategy");
     List<Generic> added = new ArrayList<>(arguments.all("generic-resource", Generic.class));
     added.addAll(arguments.all("generic-resource-add", Generic.class));
-    List<String> removed = new ArrayList<>(arguments.texts("generic-resource-rm"));
-    if (added.isEmpty() && removed.isEmpty()) {
+    if (added.isEmpty() && !arguments.has("generic-resource-rm")) {
       return;
     }
-    added.forEach(each -> removed.add(each.kind));
-    JsonArray all = new JsonArray();
-    for (JsonElement old : Json.array(spec, RESERVED + "." + GENERIC_RESOURCES)) {
-      if (!removed.contains(Json.text(old, "DiscreteResourceSpec.Kind"))) {
-        all.add(old);
-      }
-    }
+    JsonArray all = Json.array(spec, RESERVED + "." + GENERIC_RESOURCES);
+    arguments.remove("generic-resource-rm", kind -> remove(all, kind));
+    added.forEach(each -> remove(all, each.kind));
     for (Generic each : added) {
       JsonObject resource = new JsonObject();
       JsonObject discrete = Json.make(resource, "DiscreteResourceSpec");
@@ -76,5 +70,11 @@ final class PlacementFlags {
       all.add(resource);
     }
     Json.make(spec, RESERVED).add(GENERIC_RESOURCES, all);
+  }
+
+  private static boolean remove(JsonArray resources, String kind) {
+    return resources
+        .asList()
+        .removeIf(old -> Json.text(old, "DiscreteResourceSpec.Kind").equals(kind));
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.cli.command;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.skein.model.UserText;
 import java.util.Map;
 
 /// Builds the output of `--pretty`: one name and value per line, some under a heading.
@@ -11,8 +12,7 @@ final class PrettyFields {
   private final StringBuilder out = new StringBuilder();
 
   void line(String name, String value) {
-    out.append(name).append(':');
-    out.repeat(' ', Math.max(1, COLUMN - name.length() - 1)).append(value).append('\n');
+    add(name + ":" + " ".repeat(Math.max(1, COLUMN - name.length() - 1)) + value);
   }
 
   void lineIf(String name, String value) {
@@ -22,7 +22,7 @@ final class PrettyFields {
   }
 
   void heading(String name) {
-    out.append(name).append(":\n");
+    add(name + ":");
   }
 
   void inner(String name, String value) {
@@ -36,7 +36,11 @@ final class PrettyFields {
   }
 
   void item(String text) {
-    out.append(" - ").append(text).append('\n');
+    add(" - " + text);
+  }
+
+  private void add(String line) {
+    out.append(UserText.oneLine(line)).append('\n');
   }
 
   void map(String name, JsonObject values) {

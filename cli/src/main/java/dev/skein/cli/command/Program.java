@@ -7,6 +7,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
+import dev.skein.model.UserText;
 import dev.skein.model.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -67,7 +68,7 @@ public final class Program {
       return descend(root, global.is("help") ? List.of() : rest, path);
     } catch (UsageException e) {
       String command = String.join(" ", path);
-      context.err().println(command + ": " + e.getMessage());
+      context.printError(command + ": " + e.getMessage());
       context.err().println("See '" + command + " --help'.");
       return ExitCode.USAGE;
     } catch (TemplateException e) {
@@ -88,11 +89,24 @@ public final class Program {
   ///
   /// @return the exit code
   static int report(CommandContext context, IOException failure) {
-    context.err().println(message(failure));
+    String message = message(failure);
+    // The client's own advice may have several lines.
+    context
+        .err()
+        .println(
+            failure instanceof ApiException ? indentedLinesOnly(message) : UserText.lines(message));
     if (failure instanceof UnreachableException) {
       return ExitCode.UNREACHABLE;
     }
     return failure instanceof UnknownOutcomeException ? ExitCode.UNKNOWN : ExitCode.FAILURE;
+  }
+
+  /// The daemon quotes users' text. Only its indented lines, such as the marked place in a
+  /// template, stay lines: they can't pass for another message.
+  private static String indentedLinesOnly(String message) {
+    List<String> lines = new ArrayList<>(List.of(message.split("\n(?=  )", -1)));
+    lines.replaceAll(UserText::oneLine);
+    return String.join("\n", lines);
   }
 
   private int descend(Group group, List<String> words, List<String> path) throws IOException {
@@ -129,7 +143,8 @@ public final class Program {
     List<Flag> flags = new ArrayList<>(leaf.flags());
     boolean ownLetter = flags.stream().anyMatch(flag -> flag.shorthand() == 'h');
     flags.add(ownLetter ? Flag.bool("help", "Print help") : HELP);
-    Arguments arguments = new ArgumentParser(flags, leaf.interspersed()).parse(words);
+    Arguments arguments =
+        new ArgumentParser(flags, leaf.interspersed()).parse(words, leaf.argumentsMin());
     if (arguments.is("help")) {
       context.out().print(Help.leaf(path, leaf));
       return ExitCode.SUCCESS;
@@ -146,7 +161,10 @@ public final class Program {
           "%s, \"%s\" is too many. %s"
               .formatted(limit, arguments.argument(max), Help.usage(path, leaf)));
     }
-    return leaf.action().run(context, arguments);
+    arguments.printWarnings(context);
+    int code = leaf.action().run(context, arguments);
+    arguments.printWarnings(context);
+    return code;
   }
 
   static @Nullable Entry find(Group group, String word) {
@@ -162,7 +180,7 @@ public final class Program {
     return count + (count == 1 ? " argument" : " arguments");
   }
 
-  private static String message(IOException e) {
+  static String message(IOException e) {
     return switch (e) {
       case ApiException refusal -> "Error response from daemon: " + refusal.getMessage();
       case java.nio.file.NoSuchFileException missing -> missing.getFile() + ": no such file";

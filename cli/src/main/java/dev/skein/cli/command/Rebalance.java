@@ -9,10 +9,10 @@ import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
+import dev.skein.model.UserText;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 
 /// `skein service rebalance`, `skein swarm rebalance` and `skein swarm consolidate`
 final class Rebalance {
@@ -69,10 +69,7 @@ final class Rebalance {
                     Query.of("/skein/v1/swarm/rebalance"),
                     arguments.is("dry-run"));
               }
-              String other = arguments.otherThan(Set.of("stop"));
-              if (other != null) {
-                throw new UsageException("--" + other + " does not go with --stop");
-              }
+              arguments.warnOfOthers("stop");
               try (EngineClient client = context.client()) {
                 client.post("/skein/v1/swarm/rebalance/stop", null);
               }
@@ -124,7 +121,10 @@ final class Rebalance {
       }
       for (JsonElement remark : Json.array(answer, "Remarks")) {
         context.println(
-            "stays: " + names.node(Json.text(remark, "NodeID")) + ": " + Json.text(remark, "Text"));
+            "stays: "
+                + names.node(Json.text(remark, "NodeID"))
+                + ": "
+                + UserText.oneLine(Json.text(remark, "Text")));
       }
       context.out().flush();
       return dryRun || arguments.is("detach")
@@ -159,7 +159,8 @@ final class Rebalance {
       String state = Json.text(now, "State");
       if (!state.equals("moving")) {
         boolean completed = state.equals("completed");
-        (completed ? context.out() : context.err()).println(Json.text(now, "Message"));
+        (completed ? context.out() : context.err())
+            .println(UserText.oneLine(Json.text(now, "Message")));
         return completed ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
       if (context.interrupts().await(WAIT_NANOS)) {

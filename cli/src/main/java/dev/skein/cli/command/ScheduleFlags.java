@@ -44,7 +44,9 @@ final class ScheduleFlags {
       if (arguments.has("schedule")) {
         throw new UsageException("--schedule and --schedule-rm do not go together");
       }
-      spec.remove("Schedule");
+      if (spec.remove("Schedule") == null) {
+        arguments.warn("--schedule-rm removes nothing: the service has no schedule");
+      }
     }
     text(spec, "Expression", arguments, "schedule");
     text(spec, "Timezone", arguments, "schedule-timezone");

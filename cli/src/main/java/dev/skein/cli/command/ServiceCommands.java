@@ -51,7 +51,7 @@ final class ServiceCommands {
   /// Prints the warnings in the daemon's answer.
   static void warn(CommandContext context, JsonElement answer) {
     for (JsonElement warning : Json.array(answer, "Warnings")) {
-      context.err().println("Warning: " + warning.getAsString());
+      context.warn(warning.getAsString());
     }
   }
 

@@ -46,6 +46,7 @@ final class ServiceCreate {
     FileFlags.apply(spec, arguments, client);
     ImagePinning.apply(context, arguments, client, spec, "");
     JsonElement created = client.post("/services/create", spec);
+    arguments.printWarnings(context);
     ServiceCommands.warn(context, created);
     String id = Json.text(created, "ID");
     context.println(id);

@@ -6,6 +6,7 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
 import dev.skein.cli.format.Json;
+import dev.skein.model.UserText;
 
 /// `skein service explain`
 final class ServiceExplain {
@@ -40,15 +41,15 @@ final class ServiceExplain {
   static String words(JsonObject explanation) {
     StringBuilder text = new StringBuilder();
     for (JsonElement sentence : Json.array(explanation, "Sentences")) {
-      text.append(sentence.getAsString()).append('\n');
+      text.append(UserText.oneLine(sentence.getAsString())).append('\n');
     }
     for (JsonElement slot : Json.array(explanation, "Slots")) {
-      text.append('\n').append(Json.text(slot, "Sentence")).append('\n');
+      text.append('\n').append(UserText.oneLine(Json.text(slot, "Sentence"))).append('\n');
       for (JsonElement refusal : Json.array(slot, "Refusals")) {
         text.append("  ")
-            .append(Json.text(refusal, "NodeName"))
+            .append(UserText.oneLine(Json.text(refusal, "NodeName")))
             .append(": ")
-            .append(Json.text(refusal, "Reason"))
+            .append(UserText.oneLine(Json.text(refusal, "Reason")))
             .append('\n');
       }
     }

@@ -32,7 +32,9 @@ final class ServiceScale {
     Map<String, Long> wanted = new LinkedHashMap<>();
     for (String text : arguments.positional()) {
       parse(text, wanted);
+      arguments.warnOfSign(text.substring(text.lastIndexOf('=') + 1));
     }
+    arguments.printWarnings(context);
     try (EngineClient client = context.client()) {
       List<String> scaled = new ArrayList<>();
       int code =

@@ -134,10 +134,9 @@ final class ServiceSpecEdit {
 
   /// Removes labels by their keys.
   void removeLabels() {
-    arguments.texts("label-rm").forEach(Json.make(spec, "Labels")::remove);
-    for (String key : arguments.texts("container-label-rm")) {
-      Json.make(spec, CONTAINER + ".Labels").remove(key);
-    }
+    arguments.remove("label-rm", key -> Json.object(spec, "Labels").remove(key) != null);
+    arguments.remove(
+        "container-label-rm", key -> Json.object(spec, CONTAINER + ".Labels").remove(key) != null);
   }
 
   /// Adds variables, replacing those with the same name.
@@ -156,12 +155,9 @@ final class ServiceSpecEdit {
 
   /// Removes variables by name.
   void removeEnvironment() {
-    List<String> names = arguments.texts("env-rm");
-    if (!names.isEmpty()) {
-      List<String> all = strings(CONTAINER + ".Env");
-      all.removeIf(variable -> names.contains(name(variable)));
-      set(CONTAINER, "Env", all);
-    }
+    List<JsonElement> all = Json.array(spec, CONTAINER + ".Env").asList();
+    arguments.remove(
+        "env-rm", gone -> all.removeIf(variable -> name(variable.getAsString()).equals(gone)));
   }
 
   /// A variable's name as it is written: the daemon judges it.
@@ -172,12 +168,11 @@ final class ServiceSpecEdit {
   /// Adds and removes constraints.
   void constraints(String addFlag, String removeFlag) {
     List<String> added = arguments.texts(addFlag);
-    List<String> removed = arguments.texts(removeFlag);
-    if (added.isEmpty() && removed.isEmpty()) {
+    if (added.isEmpty() && !arguments.has(removeFlag)) {
       return;
     }
     List<String> all = strings("TaskTemplate.Placement.Constraints");
-    all.removeAll(removed);
+    arguments.remove(removeFlag, gone -> all.removeIf(gone::equals));
     for (String constraint : added) {
       if (!all.contains(constraint)) {
         all.add(constraint);
@@ -188,35 +183,31 @@ final class ServiceSpecEdit {
 
   /// Adds and removes placement preferences.
   void preferences(String addFlag, String removeFlag) {
-    List<String> removed = descriptors(removeFlag);
-    List<String> added = descriptors(addFlag);
-    if (added.isEmpty() && removed.isEmpty()) {
+    if (!arguments.has(addFlag) && !arguments.has(removeFlag)) {
       return;
     }
-    JsonArray all = new JsonArray();
-    for (JsonElement old : Json.array(spec, "TaskTemplate.Placement.Preferences")) {
-      if (!removed.contains(Json.text(old, "Spread.SpreadDescriptor"))) {
-        all.add(old);
-      }
-    }
-    for (String descriptor : added) {
+    JsonArray all = Json.array(spec, "TaskTemplate.Placement.Preferences");
+    arguments.remove(
+        removeFlag,
+        text -> {
+          String gone = descriptor(text);
+          return all.asList()
+              .removeIf(old -> Json.text(old, "Spread.SpreadDescriptor").equals(gone));
+        });
+    for (String text : arguments.texts(addFlag)) {
       JsonObject preference = new JsonObject();
-      Json.make(preference, "Spread").addProperty("SpreadDescriptor", descriptor);
+      Json.make(preference, "Spread").addProperty("SpreadDescriptor", descriptor(text));
       all.add(preference);
     }
     Json.make(spec, "TaskTemplate.Placement").add("Preferences", all);
   }
 
-  private List<String> descriptors(String flag) {
-    List<String> descriptors = new ArrayList<>();
-    for (String text : arguments.texts(flag)) {
-      if (!text.startsWith("spread=") || text.length() == "spread=".length()) {
-        throw new UsageException(
-            "invalid placement preference \"" + text + "\": want spread=node.labels.NAME");
-      }
-      descriptors.add(text.substring("spread=".length()));
+  private static String descriptor(String text) {
+    if (!text.startsWith("spread=") || text.length() == "spread=".length()) {
+      throw new UsageException(
+          "invalid placement preference \"" + text + "\": want spread=node.labels.NAME");
     }
-    return descriptors;
+    return text.substring("spread=".length());
   }
 
   /// Publishes ports. Each replaces those with the same target, protocol and published port;
@@ -241,36 +232,33 @@ final class ServiceSpecEdit {
 
   /// Removes ports by target, or by any form that `--publish` accepts.
   void removePorts() {
-    for (String text : arguments.texts("publish-rm")) {
-      List<PublishedPort> removed;
-      try {
-        removed = PublishedPort.parse(text);
-      } catch (IllegalArgumentException e) {
-        throw new UsageException(
-            "invalid argument \"" + text + "\" for \"--publish-rm\" flag: " + e.getMessage());
-      }
-      boolean anyProtocol = text.indexOf('/') < 0 && text.indexOf('=') < 0;
-      for (PublishedPort port : removed) {
-        removePorts(
-            old ->
-                Json.number(old, "TargetPort", 0) == port.target()
-                    && (anyProtocol || protocol(old).equals(port.protocol()))
-                    && (port.published() == 0
-                        || Json.number(old, "PublishedPort", 0) == port.published()));
-      }
-    }
+    arguments.remove("publish-rm", this::unpublish);
   }
 
-  private void removePorts(Predicate<JsonElement> gone) {
-    JsonArray kept = new JsonArray();
-    for (JsonElement port : Json.array(spec, "EndpointSpec.Ports")) {
-      if (!gone.test(port)) {
-        kept.add(port);
-      }
+  private boolean unpublish(String text) {
+    List<PublishedPort> named;
+    try {
+      named = PublishedPort.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(
+          "invalid argument \"" + text + "\" for \"--publish-rm\" flag: " + e.getMessage());
     }
-    if (Json.at(spec, "EndpointSpec") != null) {
-      Json.make(spec, "EndpointSpec").add("Ports", kept);
+    boolean anyProtocol = text.indexOf('/') < 0 && text.indexOf('=') < 0;
+    boolean removed = false;
+    for (PublishedPort port : named) {
+      removed |=
+          removePorts(
+              old ->
+                  Json.number(old, "TargetPort", 0) == port.target()
+                      && (anyProtocol || protocol(old).equals(port.protocol()))
+                      && (port.published() == 0
+                          || Json.number(old, "PublishedPort", 0) == port.published()));
     }
+    return removed;
+  }
+
+  private boolean removePorts(Predicate<JsonElement> gone) {
+    return Json.array(spec, "EndpointSpec.Ports").asList().removeIf(gone);
   }
 
   private static String protocol(JsonElement port) {

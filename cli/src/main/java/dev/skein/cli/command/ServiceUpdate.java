@@ -12,12 +12,9 @@ import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.cli.value.ProcessRuntime;
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
 
 /// `skein service update`
 final class ServiceUpdate {
-  private static final Set<String> BESIDE_ROLLBACK = Set.of("rollback", "detach", "quiet");
-
   private ServiceUpdate() {}
 
   static Leaf leaf() {
@@ -49,7 +46,10 @@ final class ServiceUpdate {
     }
     boolean rollback = arguments.is("rollback");
     if (rollback) {
-      refuseChanges(arguments, command);
+      arguments.warnOfOthers("rollback", "detach", "quiet");
+      if (!command.isEmpty()) {
+        arguments.warn("a new command has no effect with --rollback");
+      }
     }
     try (EngineClient client = context.client()) {
       JsonObject service =
@@ -67,21 +67,12 @@ final class ServiceUpdate {
                     ServiceCommands.warn(context, post(client, read, spec, false));
                     return read;
                   });
+      arguments.printWarnings(context);
       context.println(name);
       context.out().flush();
       return arguments.is("detach")
           ? ExitCode.SUCCESS
           : ServiceProgress.follow(context, client, service, arguments.is("quiet"), rollback);
-    }
-  }
-
-  private static void refuseChanges(Arguments arguments, List<String> command) {
-    String other = arguments.otherThan(BESIDE_ROLLBACK);
-    if (other != null || !command.isEmpty()) {
-      throw new UsageException(
-          (other == null ? "a new command" : "--" + other)
-              + " does not go with --rollback, which brings the previous specification back as it"
-              + " was: update the service afterwards");
     }
   }
 

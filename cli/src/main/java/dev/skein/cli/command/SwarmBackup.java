@@ -7,7 +7,7 @@ import dev.skein.cli.client.BackupFile;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.InputFile;
+import dev.skein.model.TextFile;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -26,8 +26,9 @@ final class SwarmBackup {
           "file",
           "File with the passphrase; by default it is read from standard input");
 
-  /// More than the daemon accepts, so that it refuses a passphrase that was cut off here.
-  private static final int PASSPHRASE_BYTES_MAX = 4096;
+  /// More than the daemon accepts, in any encoding, so that it refuses a passphrase that was cut
+  /// off here. The daemon removes a byte order mark: older backups need it.
+  private static final int PASSPHRASE_BYTES_MAX = 8192;
 
   private SwarmBackup() {}
 
@@ -129,6 +130,7 @@ final class SwarmBackup {
     arguments.copy("availability", options, "Availability");
     arguments.copy("drop-nodes", options, "DropNodes");
     arguments.copy("rejoin-within", options, "RejoinWithin");
+    SwarmCommands.useLocalAddress(context, arguments, options, "");
     BackupFile file = file(arguments);
     if (arguments.is("drop-nodes") && !arguments.has("availability")) {
       context
@@ -215,7 +217,7 @@ final class SwarmBackup {
   private static byte[] passphrase(Arguments arguments, boolean isNew) throws IOException {
     String file = arguments.text("passphrase-file");
     if (file != null) {
-      return InputFile.read(Path.of(file), PASSPHRASE_BYTES_MAX);
+      return TextFile.firstBytes(Path.of(file), PASSPHRASE_BYTES_MAX);
     }
     Console console = System.console();
     if (console == null) {

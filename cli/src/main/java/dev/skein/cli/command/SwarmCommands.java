@@ -4,6 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.ExitCode;
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.Command.Entry;
@@ -11,6 +12,7 @@ import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Defaults;
+import dev.skein.model.UserText;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
@@ -138,6 +140,9 @@ final class SwarmCommands {
     if (!again || availability != null) {
       request.addProperty("Availability", availability == null ? "active" : availability);
     }
+    if (!again) {
+      useLocalAddress(context, arguments, request, "");
+    }
     request.addProperty("ForceNewCluster", again);
     if (!arguments.texts("default-addr-pool").isEmpty()) {
       request.add("DefaultAddrPool", Json.strings(arguments.texts("default-addr-pool")));
@@ -201,6 +206,7 @@ final class SwarmCommands {
     request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
     arguments.copy("advertise-addr", request, "AdvertiseAddr");
     arguments.copy("data-path-addr", request, "DataPathAddr");
+    useLocalAddress(context, arguments, request, UserText.pasted(arguments.argument(0)));
     JsonArray remotes = new JsonArray();
     remotes.add(arguments.argument(0));
     request.add("RemoteAddrs", remotes);
@@ -214,6 +220,18 @@ final class SwarmCommands {
       context.println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
     }
     return ExitCode.SUCCESS;
+  }
+
+  /// Gives a node of a local cluster its address, unless the user has named one.
+  static void useLocalAddress(
+      CommandContext context, Arguments arguments, JsonObject request, String manager)
+      throws IOException {
+    if (!arguments.has("listen-addr") && !arguments.has("advertise-addr")) {
+      String address = DevClusterFinder.address(context.endpoint(), manager, context.environment());
+      if (address != null) {
+        request.addProperty("ListenAddr", address);
+      }
+    }
   }
 
   static Leaf joinToken() {
@@ -272,13 +290,15 @@ final class SwarmCommands {
       throws IOException {
     JsonObject node = client.object(Query.of("/nodes", nodeId).toString());
     JsonObject swarm = client.object("/swarm");
+    String address = Json.text(node, "ManagerStatus.Addr");
     context.println("To add a " + role + " to this swarm, run the following command:\n");
-    context.println(
-        "    skein swarm join --token "
-            + token(swarm, role)
-            + " "
-            + Json.text(node, "ManagerStatus.Addr")
-            + "\n");
+    context.println("    skein swarm join --token " + token(swarm, role) + " " + address + "\n");
+    if (address.startsWith(DevClusterFinder.LOOPBACK)) {
+      context.println(
+          "This swarm is a local cluster. Run the command on this machine, with SKEIN_HOST set to"
+              + " the\n"
+              + "socket of a daemon that is in no swarm.\n");
+    }
   }
 
   static Leaf leave() {

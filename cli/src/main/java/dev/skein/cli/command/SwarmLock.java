@@ -5,7 +5,10 @@ import dev.skein.cli.ExitCode;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
+import dev.skein.model.TextFile;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 
 /// `skein swarm unlock` and `unlock-key`
 final class SwarmLock {
@@ -51,13 +54,13 @@ final class SwarmLock {
   }
 
   private static String readLine() throws IOException {
-    StringBuilder line = new StringBuilder();
+    ByteArrayOutputStream line = new ByteArrayOutputStream();
     for (int c = System.in.read();
-        c >= 0 && c != '\n' && line.length() < LINE_MAX;
+        c >= 0 && c != '\n' && line.size() < LINE_MAX;
         c = System.in.read()) {
-      line.append((char) c);
+      line.write(c);
     }
-    return line.toString();
+    return new String(TextFile.unmarked(line.toByteArray()), StandardCharsets.UTF_8);
   }
 
   static Leaf unlockKey() {

@@ -33,7 +33,7 @@ public final class DevCluster {
 
   /// Nodes that share the machine's network have addresses from `127.77.0.1`, a range that other
   /// programs rarely use. The next cluster on the machine starts at `127.77.1.1`.
-  private static final String LOOPBACK = "127.77.";
+  private static final String LOOPBACK = DevClusterFinder.LOOPBACK;
 
   private static final int NETWORKS = 250;
 

@@ -9,6 +9,7 @@ import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.gson.stream.JsonWriter;
 import com.google.gson.stream.MalformedJsonException;
+import dev.skein.model.UserText;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.Reader;
@@ -193,7 +194,8 @@ public final class Json {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return text.toString();
+    // Gson leaves the control characters above ASCII as they are.
+    return UserText.lines(text.toString());
   }
 
   private static void write(JsonElement value, JsonWriter out) throws IOException {

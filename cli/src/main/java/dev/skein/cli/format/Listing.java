@@ -1,7 +1,10 @@
 package dev.skein.cli.format;
 
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import dev.skein.model.UserText;
 import dev.skein.model.template.Template;
 import dev.skein.model.template.TemplateException;
 import java.util.ArrayList;
@@ -80,7 +83,7 @@ public final class Listing {
     Template template = Template.parse(source, true);
     StringBuilder out = new StringBuilder();
     for (JsonObject row : rows) {
-      out.append(template.apply(row)).append('\n');
+      out.append(line(template, row)).append('\n');
     }
     return out.toString();
   }
@@ -92,9 +95,35 @@ public final class Listing {
     List<String> lines = new ArrayList<>(rows.size() + 1);
     lines.add(template.apply(header));
     for (JsonObject row : rows) {
-      lines.add(template.apply(row));
+      lines.add(line(template, row));
     }
     return Table.align(lines);
+  }
+
+  /// Applies a template to a row whose texts can't add lines or columns, or command the terminal.
+  /// A template that writes JSON gets the texts as they are, because JSON has its own escapes.
+  public static String line(Template template, JsonElement row) {
+    return template.apply(template.operations().contains("json") ? row : escaped(row));
+  }
+
+  private static JsonElement escaped(JsonElement value) {
+    if (value instanceof JsonObject object) {
+      JsonObject copy = new JsonObject();
+      for (var member : object.entrySet()) {
+        copy.add(UserText.oneLine(member.getKey()), escaped(member.getValue()));
+      }
+      return copy;
+    }
+    if (value instanceof JsonArray array) {
+      JsonArray copy = new JsonArray();
+      for (JsonElement element : array) {
+        copy.add(escaped(element));
+      }
+      return copy;
+    }
+    return value instanceof JsonPrimitive text && text.isString()
+        ? new JsonPrimitive(UserText.oneLine(text.getAsString()))
+        : value;
   }
 
   /// Replaces `\t` and `\n`, as typed in shells, with a tab and a newline.

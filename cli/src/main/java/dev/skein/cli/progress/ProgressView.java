@@ -3,6 +3,7 @@ package dev.skein.cli.progress;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.progress.Convergence.Progress;
 import dev.skein.cli.progress.Convergence.Slot;
+import dev.skein.model.UserText;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -36,6 +37,7 @@ final class ProgressView {
     if (!verify.isEmpty()) {
       lines.add("verify: " + verify);
     }
+    lines.replaceAll(UserText::oneLine);
     if (terminal) {
       redraw(lines);
     } else {

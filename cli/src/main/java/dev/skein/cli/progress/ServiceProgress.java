@@ -106,7 +106,7 @@ public final class ServiceProgress {
           return ExitCode.SUCCESS;
         }
         context.out().flush();
-        context.err().println(failure);
+        context.printError(failure);
         return ExitCode.FAILURE;
       }
       long waitMs = round < WAITS_MS.length ? WAITS_MS[round] : WAIT_MS;

@@ -1,10 +1,8 @@
 package dev.skein.cli.value;
 
 import dev.skein.model.LetterCase;
+import dev.skein.model.TextFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,11 +13,6 @@ import java.util.Map;
 /// @param key never empty
 /// @param value may be empty
 public record KeyValue(String key, String value) {
-  /// Maximum size of an environment file, in bytes.
-  public static final int ENV_FILE_BYTES_MAX = 1024 * 1024;
-
-  private static final String BYTE_ORDER_MARK = "\uFEFF";
-
   /// Parses `KEY[=VALUE]`; without `=` the value is empty.
   ///
   /// @throws IllegalArgumentException if the key is empty
@@ -53,8 +46,7 @@ public record KeyValue(String key, String value) {
     return text.indexOf('=') >= 0 || value == null ? text : text + "=" + value;
   }
 
-  /// Reads a UTF-8 environment file: one variable per line, with `#` for comment lines. Skips a
-  /// byte order mark, which some editors write.
+  /// Reads an environment file: one variable per line, with `#` for comment lines.
   ///
   /// @throws IOException if the file is unreadable, too long or has an invalid line; the message
   ///     names the file and the line
@@ -62,7 +54,7 @@ public record KeyValue(String key, String value) {
       throws IOException {
     List<String> variables = new ArrayList<>();
     int number = 0;
-    for (String raw : lines(file)) {
+    for (String raw : TextFile.read(file).lines().toList()) {
       number++;
       String line = raw.stripLeading();
       if (line.isEmpty() || line.startsWith("#")) {
@@ -78,22 +70,5 @@ public record KeyValue(String key, String value) {
       }
     }
     return variables;
-  }
-
-  private static List<String> lines(Path file) throws IOException {
-    byte[] bytes = InputFile.read(file, ENV_FILE_BYTES_MAX + 1);
-    if (bytes.length > ENV_FILE_BYTES_MAX) {
-      throw new IOException(file + " is longer than " + ENV_FILE_BYTES_MAX + " bytes");
-    }
-    String text;
-    try {
-      text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
-    } catch (CharacterCodingException e) {
-      throw new IOException(file + " is not UTF-8: save it as UTF-8", e);
-    }
-    if (text.indexOf('\0') >= 0) {
-      throw new IOException(file + " has null characters: save it as UTF-8");
-    }
-    return (text.startsWith(BYTE_ORDER_MARK) ? text.substring(1) : text).lines().toList();
   }
 }

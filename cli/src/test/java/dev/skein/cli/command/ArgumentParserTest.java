@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ArgumentParserTest {
+  private static final List<Flag> SWITCHES =
+      List.of(Flag.bool("detach", 'd', "Detach"), Flag.bool("process", 'p', "Run a process"));
 
   @Test
   void eachWordIsOneArgumentWhereverTheOptionsStand() {
@@ -16,14 +20,36 @@ class ArgumentParserTest {
         .containsExactly("a", "b", "-c");
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          --process true | false | true | true
+          -p false x | false | true | false x
+          --process=false true | false | false | true
+          --process true sleep 9 | false | true | sleep 9
+          --process false -d nginx | true | false | nginx
+          --detach true | true | false | true
+          --detach true --process true | true | true | true
+          -d FALSE nginx | false | false | nginx
+          -pd false x | false | true | x
+          """)
+  void trueOrFalseIsTheValueOfASwitchUnlessItIsTheProgram(
+      String line, boolean detach, boolean process, String arguments) {
+    var parsed = new ArgumentParser(SWITCHES, false).parse(List.of(line.split(" ")), 1);
+    assertThat(parsed.is("detach")).isEqualTo(detach);
+    assertThat(parsed.is("process")).isEqualTo(process);
+    assertThat(parsed.positional()).containsExactly(arguments.split(" "));
+  }
+
   @Test
-  void aWordAfterASwitchIsAnArgumentWhateverItSays() {
-    var parser = new ArgumentParser(List.of(Flag.bool("process", 'p', "Run a process")), false);
-    for (var option : List.of("--process", "-p")) {
-      var parsed = parser.parse(List.of(option, "false", "x"));
-      assertThat(parsed.is("process")).isTrue();
-      assertThat(parsed.positional()).containsExactly("false", "x");
-    }
-    assertThat(parser.parse(List.of("--process=false", "true")).is("process")).isFalse();
+  void aSwitchLeavesTheCommandItsArguments() {
+    var parser = new ArgumentParser(SWITCHES, true);
+    var parsed = parser.parse(List.of("-d", "false", "-p", "false"), 1);
+    assertThat(parsed.is("detach")).isFalse();
+    assertThat(parsed.is("process")).isTrue();
+    assertThat(parsed.positional()).containsExactly("false");
+    assertThat(parser.parse(List.of("web", "-d", "false"), 1).positional()).containsExactly("web");
   }
 }

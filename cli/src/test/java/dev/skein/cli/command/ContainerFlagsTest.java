@@ -21,7 +21,6 @@ class ContainerFlagsTest {
           a          | ["10.0.0.1 b"]
           a:10.0.0.1 | ["10.0.0.1 b","::1 a"]
           a=[::1]    | ["10.0.0.1 a b"]
-          c          | ["10.0.0.1 a b","::1 a"]
           """)
   void removingAHostKeepsTheOtherNamesOfItsLine(String gone, String left) throws IOException {
     try (var skein = new CommandLineFixture()) {

@@ -93,12 +93,16 @@ class HealthFlagsTest {
   }
 
   @Test
-  void aTimeWithoutACheckIsRefused() {
-    assertThat(refused("service", "create", "--no-healthcheck", "--health-interval", "1s", "nginx"))
-        .contains("--health-interval does not go with --no-healthcheck");
+  void aTimeWithoutACheckGetsAWarning() {
+    var result = update("{}", "--no-healthcheck", "--health-retries", "3");
+    assertThat(result.code()).isZero();
+    assertThat(result.err())
+        .isEqualTo("Warning: --health-retries has no effect with --no-healthcheck\n");
+    assertThat(skein.body("POST")).contains("\"Healthcheck\":{\"Test\":[\"NONE\"]}");
     String none = "{\"ContainerSpec\":{\"Healthcheck\":{\"Test\":[\"NONE\"]}}}";
     assertThat(update(none, "--health-interval", "5s").err())
-        .contains("--health-interval would do nothing, because the service has --no-healthcheck");
+        .contains(
+            "Warning: --health-interval has no effect, because the service has --no-healthcheck");
     assertThat(updated(none, "--health-interval", "5s", "--health-tcp", "80"))
         .contains("{\"Test\":[\"TCP\",\"80\"],\"Interval\":5000000000}");
   }

@@ -397,10 +397,6 @@ class ProgramTest {
         "invalid replicas value 'x' in 'web=x'",
         "skein service scale",
         words("service scale web=x"));
-    assertUsage(
-        "--dry-run does not go with --stop",
-        "skein swarm rebalance",
-        words("swarm rebalance --stop --dry-run"));
     assertUsage("invalid host \"ftp://x\"", "skein node ls", "-H", "ftp://x", "node", "ls");
     assertUsage("invalid filter 'role'", "skein node ls", "node", "ls", "--filter", "role");
     assertThat(skein.requestLines()).isEmpty();
@@ -975,19 +971,7 @@ class ProgramTest {
   }
 
   @Test
-  void aChangeBesideARollbackIsRefusedAndNothingIsSent() {
-    Result result = skein.run("service", "update", "--rollback", "--env-add", "Q=1", "web");
-    assertThat(result.code()).isEqualTo(2);
-    assertThat(result.err()).contains("--env-add does not go with --rollback");
-    assertThat(skein.run("service", "update", "--rollback", "web", "--", "ls").err())
-        .contains("a new command does not go with --rollback");
-    assertThat(skein.requestLines()).noneMatch(line -> line.startsWith("POST"));
-  }
-
-  @Test
-  void aNumberWithASignIsNoNumberOfReplicas() {
-    assertThat(skein.run("service", "scale", "web=+1").err())
-        .contains("invalid replicas value '+1' in 'web=+1': must be a whole number, 0 or more");
+  void aNumberOfReplicasIsNotNegative() {
     assertThat(skein.run("service", "scale", "web=-1").code()).isEqualTo(2);
     assertThat(Flag.readUnsigned("" + Long.MAX_VALUE)).isEqualTo(Long.MAX_VALUE);
   }

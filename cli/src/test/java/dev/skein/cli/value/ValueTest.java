@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.model.GoDuration;
+import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -128,6 +129,8 @@ class ValueTest {
     var file = Files.writeString(directory.resolve("env"), "\uFEFFA=1\r\n# comment\r\nB=2\r\n");
     assertThat(KeyValue.environmentFile(file, Map.of())).containsExactly("A=1", "B=2");
     Files.write(file, "A=1".getBytes(StandardCharsets.UTF_16));
+    assertThat(KeyValue.environmentFile(file, Map.of())).containsExactly("A=1");
+    Files.write(file, "A=é".getBytes(StandardCharsets.ISO_8859_1));
     assertThatThrownBy(() -> KeyValue.environmentFile(file, Map.of()))
         .hasMessageContaining("save it as UTF-8");
   }
@@ -140,7 +143,7 @@ class ValueTest {
         .hasMessageContaining("\"B C\"");
     Files.writeString(file, "A=1=2\n# c\nB\nC\n");
     assertThat(KeyValue.environmentFile(file, Map.of("B", "x"))).containsExactly("A=1=2", "B=x");
-    Files.write(file, new byte[KeyValue.ENV_FILE_BYTES_MAX + 1]);
+    Files.write(file, new byte[TextFile.BYTES_MAX + 1]);
     assertThatThrownBy(() -> KeyValue.environmentFile(file, Map.of()))
         .hasMessageContaining("longer than");
     assertThatThrownBy(() -> KeyValue.environmentFile(Path.of("/dev/zero"), Map.of()))

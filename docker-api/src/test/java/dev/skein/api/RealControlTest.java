@@ -1,5 +1,6 @@
 package dev.skein.api;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
@@ -48,6 +49,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -193,6 +195,65 @@ class RealControlTest {
           .isPositive();
       assertThat(client.get("/nodes").body()).contains("\"TrustRoot\":\"-----BEGIN CERTIFICATE");
     }
+  }
+
+  @Test
+  void networksBesideTheTaskTemplateCountUnlessItHasItsOwn() throws Exception {
+    var front = docker.ok("network", "create", "-d", "overlay", "front");
+    var back = docker.ok("network", "create", "-d", "overlay", "back");
+    var spec =
+        """
+        {"Name":"web","Networks":[{"Target":"front","Aliases":["www"]}],
+         "TaskTemplate":{"ContainerSpec":{"Image":"a"},"Networks":[%s]}}
+        """;
+    try (var client = api.connect()) {
+      var version = index(client.request("POST", "/v1.41/services/create", spec.formatted("")));
+      assertThat(specOf(client.get("/services/web")).toString()).contains(front, "www");
+
+      var update = "/v1.41/services/web/update?rollback=none&version=" + version;
+      index(client.request("POST", update, spec.formatted("{\"Target\":\"back\"}")));
+      assertThat(specOf(client.get("/services/web")).toString())
+          .contains(back)
+          .doesNotContain(front);
+    }
+  }
+
+  /// Prometheus joins a service's virtual IPs with its ports, and a task's ports with its node.
+  @Test
+  void aServiceThatOnlyPublishesAPortHasTargetsForPrometheus() throws Exception {
+    var id = docker.ok("service create -d --no-resolve-image --name web -p 8080:80 a".split(" "));
+    var service = requireNonNull(store.state().service(id)).toBuilder();
+    service.getEndpointBuilder().addAllPorts(service.getSpec().getEndpointSpec().getPortsList());
+    store.commit(ChangeSets.of(Instant.now(), ChangeSets.update(service.build())));
+    run(id, 1);
+    changeTask(task -> task.addPortsBuilder().setTargetPort(80).setPublishedPort(21_000));
+
+    try (var client = api.connect()) {
+      assertThat(client.get("/v1.41/services").body())
+          .contains("\"VirtualIPs\":[{\"NetworkID\":\"ingress\",\"Addr\":\"127.0.0.1/32\"}]");
+      assertThat(client.get("/v1.41/tasks").body())
+          .contains("\"PublishedPort\":21000,\"Protocol\":\"tcp\",\"PublishMode\":\"ingress\"");
+      assertThat(client.get("/tasks").body()).as("Skein's client").doesNotContain("21000");
+    }
+    assertThat(docker.ok("service", "ps", "web")).doesNotContain("21000");
+  }
+
+  @Test
+  void dockersClientGivesUpOnAJobThatHasFailedForGood() throws Exception {
+    var create = "service create -d --name once --mode replicated-job --restart-condition none";
+    var id = docker.ok((create + " skein/process false").split(" "));
+    run(id, 1);
+    assertThat(docker.ok("service", "inspect", "once")).doesNotContain("UpdateStatus");
+
+    changeTask(task -> task.setState(TaskState.TASK_STATE_FAILED));
+    assertThat(docker.fails("service", "update", "--label-add", "a=b", "once"))
+        .contains("the job has failed: 0 of 1 tasks have completed");
+  }
+
+  private void changeTask(Consumer<TaskStatus.Builder> change) {
+    var task = requireNonNull(store.state().task("task1xxxxxxxxxxxxxxxxxxxx")).toBuilder();
+    change.accept(task.getStatusBuilder());
+    store.commit(ChangeSets.of(Instant.now(), ChangeSets.update(task.build())));
   }
 
   private static JsonObject specOf(HttpClientSocket.Answer answer) {

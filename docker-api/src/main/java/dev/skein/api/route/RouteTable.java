@@ -31,6 +31,7 @@ public final class RouteTable {
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
     var audit = new AuditRoutes(node, monitor, clock);
+    var tasks = new TaskRoutes(client, node);
     var served =
         Stream.of(
                 new SystemRoutes(config, client, node, inventory, host, clock).routes(),
@@ -38,9 +39,9 @@ public final class RouteTable {
                 new BackupRoutes(client, node, clock).routes(),
                 new NodeRoutes(client, node).routes(),
                 new NetworkRoutes(client, node, clock).routes(),
-                new ServiceRoutes(client, new ServiceNames(random)).routes(),
+                new ServiceRoutes(client, node, new ServiceNames(random)).routes(),
                 new UpgradeRoutes(client).routes(),
-                new TaskRoutes(client).routes(),
+                tasks.routes(),
                 new SupportRoutes(node).routes(),
                 new ImageRoutes(node).routes(),
                 new RegistryRoutes(node).routes(),
@@ -58,6 +59,7 @@ public final class RouteTable {
                 new RearrangeRoutes(client).routes(),
                 new SkeinRoutes(config, client, node, host, clock).routes())
             .flatMap(List::stream)
+            .map(tasks::withTask)
             .map(audit::audited);
     return Stream.concat(served, UnsupportedRoutes.routes().stream()).toList();
   }

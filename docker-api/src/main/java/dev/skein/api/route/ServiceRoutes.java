@@ -5,17 +5,23 @@ import static dev.skein.api.ApiException.badRequest;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
+import dev.skein.api.LocalNode;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
+import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
@@ -26,10 +32,12 @@ final class ServiceRoutes {
   private static final int MAX_NAME_ATTEMPTS = 5;
 
   private final ControlClient control;
+  private final LocalNode node;
   private final ServiceNames names;
 
-  ServiceRoutes(ControlClient control, ServiceNames names) {
+  ServiceRoutes(ControlClient control, LocalNode node, ServiceNames names) {
     this.control = control;
+    this.node = node;
     this.names = names;
   }
 
@@ -48,22 +56,48 @@ final class ServiceRoutes {
   private Response list(Request request) throws StatusException, InterruptedException {
     var withStatus = request.flag("status");
     var found = control.list(ObjectKind.OBJECT_KIND_SERVICE, Queries.filters(request), withStatus);
+    var discovery = new Discovery(request, control, node);
     var services = new JsonArray();
     for (var i = 0; i < found.getObjectsCount(); i++) {
       services.add(
           Views.service(
-              found.getObjects(i).getService(), withStatus ? found.getServiceStatuses(i) : null));
+              discovery.service(found.getObjects(i).getService()),
+              withStatus ? found.getServiceStatuses(i) : null));
     }
     return Response.json(services).at(found.getIndex());
   }
 
-  private Response inspect(Request request) throws StatusException {
+  private Response inspect(Request request) throws StatusException, InterruptedException {
     var found = control.get(ObjectKind.OBJECT_KIND_SERVICE, request.parameter("id"));
-    var service = found.getObject().getService();
+    var service = new Discovery(request, control, node).service(found.getObject().getService());
+    if (request.isDockers() && service.hasJobStatus() && !service.getJobStatus().getWaiting()) {
+      service = pausedIfFailed(service);
+    }
     if (request.flag("insertDefaults")) {
       service = service.toBuilder().setSpec(SpecDefaults.inserted(service.getSpec())).build();
     }
     return Response.json(Views.service(service, null)).at(found.getIndex());
+  }
+
+  /// Docker's client waits until all of a job's tasks have completed, and gives up only on a paused
+  /// update. So a run that has ended short of that is shown as one.
+  private Service pausedIfFailed(Service job) throws StatusException {
+    var run =
+        control
+            .call()
+            .explainService(ExplainServiceRequest.newBuilder().setRef(job.getId()).build());
+    if (!run.getSettled() || run.getAchievedTasks() >= run.getWantedTasks()) {
+      return job;
+    }
+    var shown = job.toBuilder();
+    shown
+        .getUpdateStatusBuilder()
+        .setState(UpdateState.UPDATE_STATE_PAUSED)
+        .setStartedAt(job.getJobStatus().getLastExecution())
+        .setMessage(
+            "the job has failed: %d of %d tasks have completed, and no more will run; see \"docker service ps --no-trunc %s\""
+                .formatted(run.getAchievedTasks(), run.getWantedTasks(), job.getSpec().getName()));
+    return shown.build();
   }
 
   private Response create(Request request) throws StatusException {
@@ -105,12 +139,12 @@ final class ServiceRoutes {
             .setRegistryAuth(RegistryRoutes.auth(request))
             .setKeepBeyondDocker(request.isDockers());
     var rollback = request.query("rollback");
-    if (rollback == null) {
+    if (rollback == null || rollback.equals("none")) {
       update.setSpec(spec(request));
     } else if (rollback.equals("previous")) {
       update.setRollback(true);
     } else {
-      throw badRequest("invalid 'rollback' value '" + rollback + "', expected previous");
+      throw badRequest("invalid 'rollback' value '" + rollback + "', expected previous or none");
     }
     return send(update);
   }
@@ -131,7 +165,20 @@ final class ServiceRoutes {
   }
 
   private static ServiceSpec spec(Request request) {
-    var read = Queries.body(request, ServiceSpec.getDefaultInstance());
+    var json = request.json();
+    // Older clients name the networks here. As in Docker, those of the task template win.
+    var beside = new JsonObject();
+    for (var name : List.copyOf(json.keySet())) {
+      if (name.equalsIgnoreCase("Networks")) {
+        beside.add(name, json.remove(name));
+      }
+    }
+    var networks = ProtoJson.fromJson(beside, TaskSpec.getDefaultInstance(), request.isDockers());
+    var read = ProtoJson.fromJson(json, ServiceSpec.getDefaultInstance(), request.isDockers());
+    if (read.getTaskTemplate().getNetworksCount() == 0 && networks.getNetworksCount() > 0) {
+      read = read.toBuilder().mergeTaskTemplate(networks).build();
+    }
+    AuditEntry.noted(read);
     var spec = ProcessImage.normalized(read);
     return AuditEntry.noted(counted(spec));
   }

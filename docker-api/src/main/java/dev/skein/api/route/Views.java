@@ -5,7 +5,6 @@ import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
@@ -66,30 +65,22 @@ final class Views {
     }
   }
 
-  static JsonObject task(Task task, TaskDetail detail) {
+  /// @param ports those of its node that lead to the task
+  static JsonObject task(Task task, TaskDetail detail, List<PortConfig> ports) {
     var json = ProtoJson.toJson(task);
     json.add("Labels", new JsonObject());
     json.add("Spec", ensureContainerSpec(ProtoJson.toJson(detail.getSpec())));
     json.add("NetworksAttachments", NetworkViews.attachments(task, detail.getNetworksList()));
     var portStatus = ensureObject(ensureObject(json, "Status"), "PortStatus");
-    var hostPorts = hostPorts(task.getStatus().getPortsList());
-    if (!hostPorts.isEmpty()) {
-      portStatus.add("Ports", hostPorts);
+    if (!ports.isEmpty()) {
+      var shown = new JsonArray();
+      ports.forEach(port -> shown.add(ProtoJson.toJson(port)));
+      portStatus.add("Ports", shown);
+      insertDefaults(portStatus);
     }
     // Not in Docker's API: saves clients a request for the service's name.
     if (!detail.getServiceName().isEmpty()) {
       json.addProperty("ServiceName", detail.getServiceName());
-    }
-    return json;
-  }
-
-  /// Ports published by the node itself. Ingress ports belong to the service.
-  private static JsonArray hostPorts(List<PortConfig> ports) {
-    var json = new JsonArray();
-    for (var port : ports) {
-      if (port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST) {
-        json.add(ProtoJson.toJson(port));
-      }
     }
     return json;
   }

@@ -3,6 +3,7 @@ package dev.skein.worker;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
+import dev.skein.model.Networks;
 import dev.skein.model.monitor.Metrics;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
@@ -298,6 +299,24 @@ public final class WorkerNode implements AutoCloseable {
   public Map<String, WorkerTask> tasks() {
     var present = present();
     return present == null ? Map.of() : present.tasks();
+  }
+
+  /// The runtimes' warnings, each with the names of the tasks and one-off containers that have it.
+  public Map<String, List<String>> taskWarnings() throws IOException {
+    var tasks = tasks();
+    var names = new TreeMap<String, List<String>>();
+    for (var runtime : runtimes.all()) {
+      for (var warned : runtime.warnings().entrySet()) {
+        var task = tasks.get(warned.getKey());
+        var name =
+            Networks.shortId(warned.getKey())
+                + (task == null ? "" : " of " + task.assignment().getServiceName());
+        warned
+            .getValue()
+            .forEach(text -> names.computeIfAbsent(text, _ -> new ArrayList<>()).add(name));
+      }
+    }
+    return names;
   }
 
   /// Whether this node has a session with the leader.

@@ -24,6 +24,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -46,6 +47,7 @@ final class MachineChecks {
   /// Spreads the samples over time, to meet a disk that only stalls now and then.
   private static final long PAUSE_NANOS = 50_000_000;
   private static final int BLOCK_BYTES = 4096;
+  private static final int NAMES_MAX = 5;
 
   private MachineChecks() {}
 
@@ -116,6 +118,22 @@ final class MachineChecks {
     return open > limit / 3 * 2
         ? warning("open files", seen + ". Raise LimitNOFILE= in the daemon's unit, and restart it.")
         : ok("open files", seen);
+  }
+
+  /// @param warnings each with the names of the tasks that have it
+  static List<Finding> tasks(Map<String, List<String>> warnings) {
+    if (warnings.isEmpty()) {
+      return List.of(ok("tasks", "none has lost output, a killed process or a cut ulimit"));
+    }
+    return warnings.entrySet().stream()
+        .map(each -> warning("tasks", some(each.getValue()) + ": " + each.getKey()))
+        .toList();
+  }
+
+  private static String some(List<String> names) {
+    var more = names.size() - NAMES_MAX;
+    return String.join(", ", names.stream().sorted().limit(NAMES_MAX).toList())
+        + (more > 0 ? " and " + more + " more" : "");
   }
 
   /// Judges the worker's capabilities; without a worker, those that one would have.

@@ -81,6 +81,7 @@ final class NodeChecks {
       checks.put(
           "image space",
           () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
+      checks.put("tasks", () -> MachineChecks.tasks(worker.taskWarnings()));
       checks.put("overlay traffic", () -> overlay(worker));
     }
     return timed.run(checks).stream().flatMap(List::stream).toList();

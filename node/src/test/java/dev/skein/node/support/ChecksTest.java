@@ -68,6 +68,15 @@ class ChecksTest {
   }
 
   @Test
+  void tasksWithTheSameWarningShareOneShortFinding() {
+    var warnings = Map.of("output was lost", List.of("g", "f", "e", "d", "c", "b", "a"));
+    var finding = MachineChecks.tasks(warnings).getFirst();
+    assertThat(result(finding)).isEqualTo("warning");
+    assertThat(finding.getDetail()).isEqualTo("a, b, c, d, e and 2 more: output was lost");
+    assertThat(MachineChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
+  }
+
+  @Test
   void aSlowCallIsNoWrongClock() {
     assertThat(ManagerProbe.ahead(NOW, NOW.plusSeconds(1), NOW.plusSeconds(5))).isZero();
   }

@@ -78,6 +78,7 @@ public final class LogKeeper implements AutoCloseable {
     var log = new TaskLog(directory, indexDirectory, policy.with(driver), clock);
     observeUnseen(log);
     running.add(log);
+    fullDisk.resume(log);
     watch(log);
     return log;
   }

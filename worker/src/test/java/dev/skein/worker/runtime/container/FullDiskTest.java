@@ -12,10 +12,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -173,23 +172,22 @@ class FullDiskTest {
   }
 
   @Test
-  void aLogThatItsProcessWritesItselfSaysThatTheDiskWasFull() throws Exception {
+  void aLogThatItsProcessWritesItselfSaysThatTheDiskWasFullAlsoAfterARestart() throws Exception {
     var directory = Files.createDirectory(disk().resolve("log"));
     var stderr = Files.createFile(directory.resolve("stderr"));
-    // The keeper reads this clock once in each round while nothing is written.
-    var rounds = new AtomicLong();
-    try (var keeper =
-        new LogKeeper(
-            LogPolicy.DEFAULT, () -> Instant.EPOCH.plusSeconds(rounds.incrementAndGet()))) {
-      var log = keeper.follow(directory, Files.createDirectory(disk().resolve("times")));
-      var filler = fill();
-      var full = rounds.get();
-      ContainerLab.await(() -> rounds.get() >= full + 2);
-      Files.delete(filler);
-
-      ContainerLab.await(() -> Files.size(stderr) > 0);
-      assertThat(stderr).hasContent("skein: output may be missing above: the node's disk was full");
-      assertThat(log.lostOutputWithin(Duration.ofHours(1))).isTrue();
+    var times = Files.createDirectory(disk().resolve("times"));
+    try (var keeper = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
+      var log = keeper.follow(directory, times);
+      fill();
+      ContainerLab.await(() -> log.lostOutputWithin(Duration.ofHours(1)));
+    } finally {
+      Files.deleteIfExists(disk().resolve("filler"));
     }
+
+    try (var next = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
+      next.follow(directory, times);
+      ContainerLab.await(() -> Files.size(stderr) > 0);
+    }
+    assertThat(stderr).hasContent("skein: output may be missing above: the node's disk was full");
   }
 }

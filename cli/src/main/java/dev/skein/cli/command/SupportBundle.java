@@ -106,7 +106,7 @@ final class SupportBundle {
       throw new FailureException("The bundle can't be written: " + e.getMessage());
     }
     zip.finish();
-    missing.forEach(line -> context.err().println("Missing " + line));
+    missing.forEach(line -> context.printError("Missing " + line));
   }
 
   private void fetch() throws IOException {

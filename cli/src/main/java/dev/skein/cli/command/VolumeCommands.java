@@ -88,7 +88,7 @@ final class VolumeCommands {
                   client.object(Query.of("/volumes").filters(Filters.of(arguments)).toString());
               Json.array(found, "Volumes").forEach(volume -> listing.add(row(volume)));
               Json.array(found, "Warnings")
-                  .forEach(warning -> context.err().println(warning.getAsString()));
+                  .forEach(warning -> context.printError(warning.getAsString()));
               context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
               return ExitCode.SUCCESS;
             });

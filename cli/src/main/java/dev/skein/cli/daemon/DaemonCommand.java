@@ -45,8 +45,6 @@ public final class DaemonCommand implements CommandProvider {
   /// sender is told.
   private static final Logger RPC_STREAMS = Logger.getLogger("io.grpc.netty.NettyServerStream");
 
-  private static final String LOG_LINE = "%1$tFT%1$tT.%1$tL%1$tz %4$s %5$s%6$s%n";
-
   @Override
   public String name() {
     return "daemon";
@@ -110,8 +108,7 @@ public final class DaemonCommand implements CommandProvider {
     if (config != null) {
       ConfigFile.read(Path.of(config), command().flags(), arguments);
     }
-    // One line per event. Set before the logger reads it at its first line.
-    System.setProperty("java.util.logging.SimpleFormatter.format", LOG_LINE);
+    LogLines.install();
     RatisLogging.quiet();
     RPC_STREAMS.setLevel(Level.SEVERE);
     nameMachine();

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /// The tasks of a node on which no worker runs, such as a locked manager.
@@ -24,8 +25,7 @@ public final class UnattendedTasks {
   public static boolean stop(Path directory, String daemonId, InstantSource clock)
       throws IOException {
     var stops = new HashMap<String, CompletableFuture<Exit>>();
-    try (var runtimes = Runtimes.open(directory, daemonId, List.of(), clock);
-        var journal = FileJournal.open(directory.resolve(WorkerNode.JOURNAL))) {
+    try (var runtimes = Runtimes.open(directory, daemonId, List.of(), clock)) {
       for (var runtime : runtimes.all()) {
         var adopted = runtime.adopt().values();
         // Only this list has the one-off containers.
@@ -38,14 +38,22 @@ public final class UnattendedTasks {
           }
         }
       }
-      for (var task : journal.read().tasks()) {
-        if (stops.containsKey(task.id()) && !task.isUnwanted()) {
-          journal.saveTask(task.withDesired(TaskState.TASK_STATE_SHUTDOWN));
-        }
+      if (StandaloneWorker.hasMembership(directory)) {
+        noteShutdown(directory, stops.keySet());
       }
       return CompletableFuture.allOf(stops.values().toArray(CompletableFuture<?>[]::new))
           .handle((_, failure) -> failure == null)
           .join();
+    }
+  }
+
+  private static void noteShutdown(Path directory, Set<String> stopped) throws IOException {
+    try (var journal = FileJournal.open(directory.resolve(WorkerNode.JOURNAL))) {
+      for (var task : journal.read().tasks()) {
+        if (stopped.contains(task.id()) && !task.isUnwanted()) {
+          journal.saveTask(task.withDesired(TaskState.TASK_STATE_SHUTDOWN));
+        }
+      }
     }
   }
 }

@@ -55,6 +55,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Docker's CLI, the API and the managers' own control API over the replicated state.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
@@ -248,6 +250,47 @@ class RealControlTest {
     changeTask(task -> task.setState(TaskState.TASK_STATE_FAILED));
     assertThat(docker.fails("service", "update", "--label-add", "a=b", "once"))
         .contains("the job has failed: 0 of 1 tasks have completed");
+  }
+
+  @Test
+  void aRotationWithAnEmptySpecKeepsTheSettings() throws Exception {
+    try (var client = api.connect()) {
+      var update = "/v1.41/swarm/update?version=";
+      var spec = "{\"TaskDefaults\":{\"LogDriver\":{\"Options\":{\"max-size\":\"%s\"}}}}";
+      var version = versionOf(client.get("/swarm"));
+      assertThat(client.request("POST", update + version, spec.formatted("big")).message())
+          .startsWith("TaskDefaults: invalid log option max-size 'big'");
+      version = index(client.request("POST", update + version, spec.formatted("1m")));
+
+      version = index(client.request("POST", update + version + "&rotateWorkerToken=True", "{}"));
+      assertThat(specOf(client.get("/swarm")).toString()).contains("\"max-size\":\"1m\"");
+
+      index(client.request("POST", update + version, "{\"TaskDefaults\":{}}"));
+      assertThat(specOf(client.get("/swarm")).has("TaskDefaults")).isFalse();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          "Privileges":{"SELinuxContext":{"Disable":true}}  | "SELinuxContext":{"Disable":true}
+          "Privileges":{"SELinuxContext":{"Disable":false}} | "ContainerSpec":{"Image":"a"}
+          "Privileges":{"SELinuxContext":{"Type":"spc_t"}}  | containers get no SELinux labels
+          "Mounts":[{"Type":"tmpfs","Target":"/t","TmpfsOptions":{"Options":[["exec"]]}}] | [["exec"]]
+          "Mounts":[{"Type":"tmpfs","Target":"/t","TmpfsOptions":{"Options":[["dev"]]}}]  | tmpfs option 'dev'
+          """)
+  void aSettingOfDockersIsStoredOrRefusedWithItsReason(String setting, String shown)
+      throws Exception {
+    var spec =
+        "{\"Name\":\"web\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\",%s}}}"
+            .formatted(setting);
+    try (var client = api.connect()) {
+      var created = client.request("POST", "/v1.47/services/create", spec);
+      assertThat((created.status() == 201 ? client.get("/services/web") : created).body())
+          .contains(shown);
+    }
   }
 
   private void changeTask(Consumer<TaskStatus.Builder> change) {

@@ -154,6 +154,12 @@ public final class Mounts {
     require(
         options.getMode() >= 0 && options.getMode() <= MODE_MAX,
         "invalid tmpfs mode " + Integer.toOctalString(options.getMode()));
+    for (var option : options.getOptionsList()) {
+      var written = String.join("=", option.getElementsList());
+      require(
+          written.equals("exec") || written.equals("noexec"),
+          "invalid tmpfs option '" + written + "': use exec or noexec");
+    }
   }
 
   static void checkPath(String what, String path) {

@@ -23,23 +23,30 @@ final class DockerFields {
           lower("Driver"),
           "skein.v1.ConfigReference",
           lower("Runtime"),
-          "skein.v1.ServiceSpec",
-          lower("Networks"),
           "skein.v1.NetworkSpec",
           lower("ConfigFrom", "ConfigOnly"),
-          "skein.v1.ClusterSpec",
-          lower("TaskDefaults"),
           "skein.v1.CaConfig",
           lower("ExternalCAs", "SigningCACert", "SigningCAKey"));
+
+  private static final String NO_LABELS = "containers get no SELinux labels";
 
   /// Fields that Skein leaves out on purpose, with the reason.
   private static final Map<String, String> REASONS =
       Map.of(
-          "skein.v1.ContainerSpec.isolation", "only Windows has other isolations than the default",
-          "skein.v1.Privileges.credentialspec", "only Windows containers have credential specs",
-          "skein.v1.Privileges.selinuxcontext", "containers get no SELinux labels",
-          "skein.v1.TmpfsOptions.options", "a tmpfs takes only a size and a mode",
-          "skein.v1.CreateVolumeRequest.clustervolumespec", "there are no volume plugins");
+          "skein.v1.ContainerSpec.isolation",
+          "only Windows has other isolations than the default",
+          "skein.v1.Privileges.credentialspec",
+          "only Windows containers have credential specs",
+          "skein.v1.SelinuxContext.user",
+          NO_LABELS,
+          "skein.v1.SelinuxContext.role",
+          NO_LABELS,
+          "skein.v1.SelinuxContext.type",
+          NO_LABELS,
+          "skein.v1.SelinuxContext.level",
+          NO_LABELS,
+          "skein.v1.CreateVolumeRequest.clustervolumespec",
+          "there are no volume plugins");
 
   private DockerFields() {}
 

@@ -55,6 +55,9 @@ final class SwarmRoutes {
 
   private Response init(Request request) throws InterruptedException {
     var init = Queries.body(request, InitRequest.getDefaultInstance());
+    if (init.hasSpec()) {
+      init = init.toBuilder().setSpec(tidied(init.getSpec())).build();
+    }
     if (init.getAutoLockManagers()) {
       var locked = init.toBuilder();
       locked.getSpecBuilder().getEncryptionConfigBuilder().setAutoLockManagers(true);
@@ -90,19 +93,33 @@ final class SwarmRoutes {
 
   private Response update(Request request) throws StatusException {
 
-    var spec = Queries.body(request, ClusterSpec.getDefaultInstance());
+    var spec = tidied(Queries.body(request, ClusterSpec.getDefaultInstance()));
 
     var update =
         UpdateClusterRequest.newBuilder()
             .setVersion(Queries.version(request, "swarm"))
-            .setSpec(spec)
             .setKeepBeyondDocker(request.isDockers())
             .setRotateUnlockKey(request.flag("rotateManagerUnlockKey"))
             .setRotateWorkerToken(request.flag("rotateWorkerToken"))
             .setRotateManagerToken(request.flag("rotateManagerToken"));
+    var rotates =
+        update.getRotateUnlockKey()
+            || update.getRotateWorkerToken()
+            || update.getRotateManagerToken();
+    // Docker's Python library asks for a rotation with an empty spec, which must reset nothing.
+    if (!rotates || !request.json().isEmpty()) {
+      update.setSpec(spec);
+    }
     var updated = control.call().updateCluster(update.build());
     node.awaitUnlockKey(updated.getCluster().getUnlockKey());
     return new Response.Empty(200).at(updated.getIndex());
+  }
+
+  /// Docker's clients always send `TaskDefaults`, which older managers must not see.
+  private static ClusterSpec tidied(ClusterSpec spec) {
+    return spec.getTaskDefaults().getLogDriver().getSerializedSize() == 0
+        ? spec.toBuilder().clearTaskDefaults().build()
+        : spec;
   }
 
   private Response unlockKey(Request request) throws StatusException, InterruptedException {

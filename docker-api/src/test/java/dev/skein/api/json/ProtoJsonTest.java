@@ -232,7 +232,9 @@ class ProtoJsonTest {
                 .getName())
         .isEqualTo("a");
     assertThatThrownBy(
-            () -> ProtoJson.fromJson(json("{\"Networks\":[{\"Target\":\"n\"}]}"), spec, true))
-        .hasMessageContaining("Networks is not supported yet");
+            () ->
+                ProtoJson.fromJson(
+                    json("{\"TaskTemplate\":{\"PluginSpec\":{\"Name\":\"n\"}}}"), spec, true))
+        .hasMessageContaining("PluginSpec is not supported yet");
   }
 }

@@ -71,7 +71,9 @@ public final class Admission {
   public Admitted admit(ClusterState state, Mutation mutation) throws Rejection {
     var admitted = decide(state, mutation);
     for (var change : admitted.changes()) {
-      requireKnown(state, change.hasCreate() ? change.getCreate() : change.getUpdate());
+      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      requireKnown(state, object);
+      GenericResourceRules.requireKnown(state, object.getService().getSpec());
     }
     return admitted.with(
         Stream.concat(admitted.warnings().stream(), VolumeWarnings.of(state, admitted).stream())

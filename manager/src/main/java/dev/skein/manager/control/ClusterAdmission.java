@@ -6,10 +6,12 @@ import static dev.skein.manager.control.Rejection.precondition;
 import dev.skein.manager.ca.JoinToken;
 import dev.skein.manager.ca.RootAuthority;
 import dev.skein.manager.control.Admission.Admitted;
+import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.UpdateClusterRequest;
@@ -132,6 +134,12 @@ final class ClusterAdmission {
       throw invalid(
           "unknown placement strategy %d: use spread or binpack",
           spec.getOrchestration().getPlacementStrategyValue());
+    }
+    try {
+      ContainerSettings.check(
+          ContainerSpec.getDefaultInstance(), spec.getTaskDefaults().getLogDriver());
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("TaskDefaults: %s", String.valueOf(wrong.getMessage()));
     }
     var ca = spec.getCaConfig();
     Durations.checkAtLeast(

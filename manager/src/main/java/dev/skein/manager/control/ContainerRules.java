@@ -31,6 +31,9 @@ final class ContainerRules {
     if (container.getDnsConfig().getSerializedSize() == 0) {
       container.clearDnsConfig();
     }
+    if (container.hasPrivileges() && !container.getPrivileges().getSelinuxContext().getDisable()) {
+      container.getPrivilegesBuilder().clearSelinuxContext();
+    }
     if (container.getPrivileges().getSerializedSize() == 0) {
       container.clearPrivileges();
     }

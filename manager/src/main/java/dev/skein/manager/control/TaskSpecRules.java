@@ -8,11 +8,9 @@ import dev.skein.model.ImageName;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ResourceRequirements;
-import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.TaskSpec;
-import java.util.HashSet;
 import java.util.regex.Pattern;
 
 /// Validates task templates.
@@ -28,8 +26,6 @@ final class TaskSpecRules {
               + "|RTMIN(?:\\+(?:[1-9]|[12][0-9]|30))?|RTMAX(?:-(?:[1-9]|[12][0-9]|30))?)"
               + "|[1-9]|[1-5][0-9]|6[0-4]",
           Pattern.CASE_INSENSITIVE);
-
-  private static final Pattern GENERIC_KIND = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9_-]{0,63}");
 
   private TaskSpecRules() {}
 
@@ -130,7 +126,7 @@ final class TaskSpecRules {
     checkCpus("reservation", reservations.getNanoCpus());
     checkMemory("limit", limits.getMemoryBytes());
     checkMemory("reservation", reservations.getMemoryBytes());
-    checkGenericResources(reservations);
+    GenericResourceRules.check(reservations);
     if (limits.getPids() < 0) {
       throw invalid("invalid pids limit %d: must be 0 (unlimited) or more", limits.getPids());
     }
@@ -171,38 +167,6 @@ final class TaskSpecRules {
       throw invalid(
           "restart-backoff of %s is shorter than the restart delay of %s that it grows from",
           Durations.text(Times.duration(policy.getMaxDelay())), Durations.text(delay));
-    }
-  }
-
-  private static void checkGenericResources(Resources reservations) throws Rejection {
-    if (reservations.getGenericResourcesCount() > SpecLimits.GENERIC_RESOURCES) {
-      throw invalid(
-          "%d generic resources exceed the limit of %d",
-          reservations.getGenericResourcesCount(), SpecLimits.GENERIC_RESOURCES);
-    }
-    var kinds = new HashSet<String>();
-    for (var resource : reservations.getGenericResourcesList()) {
-      if (!resource.hasDiscreteResourceSpec()) {
-        throw invalid(
-            "generic resource '%s=%s' is a named one: a service asks for a number of a kind, as in"
-                + " %s=1",
-            resource.getNamedResourceSpec().getKind(),
-            resource.getNamedResourceSpec().getValue(),
-            resource.getNamedResourceSpec().getKind());
-      }
-      var wanted = resource.getDiscreteResourceSpec();
-      if (!GENERIC_KIND.matcher(wanted.getKind()).matches()) {
-        throw invalid(
-            "invalid kind of generic resource '%s': use letters, digits, - and _",
-            wanted.getKind());
-      }
-      if (wanted.getValue() < 1) {
-        throw invalid(
-            "generic resource %s=%d must be at least 1", wanted.getKind(), wanted.getValue());
-      }
-      if (!kinds.add(wanted.getKind())) {
-        throw invalid("generic resource %s is asked for twice", wanted.getKind());
-      }
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.dispatch;
 
+import dev.skein.manager.plan.TaskContent;
 import dev.skein.manager.template.TaskTemplates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
@@ -69,7 +70,21 @@ final class Assignment {
   private static TaskSpec expanded(ClusterState state, Service service, Task task, TaskSpec spec) {
     var node = state.node(task.getNodeId());
     return TaskTemplates.expanded(
-        spec, service, node == null ? Node.getDefaultInstance() : node, task);
+        withDefaults(state, spec), service, node == null ? Node.getDefaultInstance() : node, task);
+  }
+
+  /// A container without log options of its own gets the cluster's when it starts.
+  private static TaskSpec withDefaults(ClusterState state, TaskSpec spec) {
+    var cluster = state.cluster();
+    if (cluster == null
+        || !cluster.getSpec().getTaskDefaults().hasLogDriver()
+        || spec.hasLogDriver()
+        || TaskContent.isProcess(spec)) {
+      return spec;
+    }
+    return spec.toBuilder()
+        .setLogDriver(cluster.getSpec().getTaskDefaults().getLogDriver())
+        .build();
   }
 
   /// The service's ports at the task's revision. At the current revision they include the allocated

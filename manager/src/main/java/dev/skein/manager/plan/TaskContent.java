@@ -148,7 +148,9 @@ public final class TaskContent {
     var reserved = resources.getReservations();
     var generic = new ArrayList<>(reserved.getGenericResourcesList());
     generic.sort(
-        Comparator.comparing((GenericResource each) -> each.getDiscreteResourceSpec().getKind()));
+        Comparator.comparing((GenericResource each) -> each.getDiscreteResourceSpec().getKind())
+            .thenComparing(each -> each.getNamedResourceSpec().getKind())
+            .thenComparing(each -> each.getNamedResourceSpec().getValue()));
     return ResourceRequirements.newBuilder()
         .setLimits(GenericLimits.newBuilder().mergeFrom(resources.getLimits()))
         .setReservations(

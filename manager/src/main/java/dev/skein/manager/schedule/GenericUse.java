@@ -8,9 +8,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
-/// The generic resources of a node that its tasks hold. A service asks for a number of a kind; a
-/// node offers a count of the kind, or named items. Owned by its [NodeUse].
+/// The generic resources of a node that its tasks hold. A service asks for a number of a kind, or
+/// for an item by its name; a node offers a count of the kind, or named items. Owned by its
+/// [NodeUse].
 final class GenericUse {
   private final Map<String, Long> counts = new HashMap<>();
   // Counts holders: during a move between states, the next one may be added before the last is
@@ -35,30 +37,58 @@ final class GenericUse {
     }
   }
 
-  /// The number of free resources of a kind on a node with this capacity.
-  long free(Resources capacity, String kind) {
-    return freeNames(capacity, kind).size()
-        + Math.max(0, count(capacity, kind) - counts.getOrDefault(kind, 0L));
-  }
-
-  /// The first kind that is too scarce for one more task; "" for none.
-  String shortOf(Resources capacity, Resources wanted) {
+  /// The first wanted resource that is too scarce for one more task; null for none.
+  @Nullable GenericResource shortOf(Resources capacity, Resources wanted) {
     for (var resource : wanted.getGenericResourcesList()) {
       var asked = resource.getDiscreteResourceSpec();
-      if (free(capacity, asked.getKind()) < asked.getValue()) {
-        return asked.getKind();
+      var isFree =
+          resource.hasNamedResourceSpec()
+              ? capacity.getGenericResourcesList().contains(resource)
+                  && !names.containsKey(resource.getNamedResourceSpec())
+              : free(capacity, wanted, asked.getKind()) >= asked.getValue();
+      if (!isFree) {
+        return resource;
       }
     }
-    return "";
+    return null;
+  }
+
+  /// Says what [#shortOf] has found; "" for nothing.
+  String shortage(Resources capacity, Resources wanted) {
+    var scarce = shortOf(capacity, wanted);
+    if (scarce == null) {
+      return "";
+    }
+    if (scarce.hasNamedResourceSpec()) {
+      var named = scarce.getNamedResourceSpec();
+      return "%s=%s is %s"
+          .formatted(
+              named.getKind(),
+              named.getValue(),
+              capacity.getGenericResourcesList().contains(scarce) ? "taken" : "not on the node");
+    }
+    var asked = scarce.getDiscreteResourceSpec();
+    return "%d of %s are free, it needs %d"
+        .formatted(free(capacity, wanted, asked.getKind()), asked.getKind(), asked.getValue());
+  }
+
+  /// The number of free resources of a kind, without those that are wanted by name.
+  private long free(Resources capacity, Resources wanted, String kind) {
+    return freeNames(capacity, wanted, kind).size()
+        + Math.max(0, count(capacity, kind) - counts.getOrDefault(kind, 0L));
   }
 
   /// The free resources that one more task gets: names in the node's order, then a count.
   List<GenericResource> claim(Resources capacity, Resources wanted) {
     var claimed = new ArrayList<GenericResource>(wanted.getGenericResourcesCount());
     for (var resource : wanted.getGenericResourcesList()) {
+      if (resource.hasNamedResourceSpec()) {
+        claimed.add(resource);
+        continue;
+      }
       var asked = resource.getDiscreteResourceSpec();
       var kind = asked.getKind();
-      var named = freeNames(capacity, kind);
+      var named = freeNames(capacity, wanted, kind);
       for (var name : named.subList(0, (int) Math.min(named.size(), asked.getValue()))) {
         claimed.add(
             GenericResource.newBuilder()
@@ -90,13 +120,14 @@ final class GenericUse {
     return count;
   }
 
-  private List<String> freeNames(Resources capacity, String kind) {
+  private List<String> freeNames(Resources capacity, Resources wanted, String kind) {
     var free = new ArrayList<String>(2);
     for (var resource : capacity.getGenericResourcesList()) {
       var named = resource.getNamedResourceSpec();
       if (resource.hasNamedResourceSpec()
           && named.getKind().equals(kind)
-          && !names.containsKey(named)) {
+          && !names.containsKey(named)
+          && !wanted.getGenericResourcesList().contains(resource)) {
         free.add(named.getValue());
       }
     }

@@ -155,11 +155,7 @@ final class NodeUse {
               mebibytes(capacity.getMemoryBytes()),
               mebibytes(wanted.getMemoryBytes()));
     }
-    var kind = genericUse.shortOf(capacity, wanted);
-    return kind.isEmpty()
-        ? ""
-        : "%d of %s are free, it needs %d"
-            .formatted(genericUse.free(capacity, kind), kind, requirements.genericCount(kind));
+    return genericUse.shortage(capacity, wanted);
   }
 
   private static String cpus(long nanoCpus) {
@@ -197,7 +193,7 @@ final class NodeUse {
   private boolean hasRoom(Resources capacity, Resources wanted) {
     return fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())
         && fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())
-        && genericUse.shortOf(capacity, wanted).isEmpty();
+        && genericUse.shortOf(capacity, wanted) == null;
   }
 
   private static boolean fits(long used, long wanted, long capacity) {

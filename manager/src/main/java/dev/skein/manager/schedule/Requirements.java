@@ -6,8 +6,6 @@ import dev.skein.model.Features;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
-import dev.skein.proto.v1.DiscreteGenericResource;
-import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -72,15 +70,6 @@ public record Requirements(
   /// The nodes to which a service's replicas must return, by slot.
   Map<Integer, VolumeHomes.Home> homes(ClusterState state, String serviceId) {
     return VolumeHomes.of(state, state.service(serviceId), volumes, this::constraintsHold);
-  }
-
-  /// The number of generic resources of a kind that a task needs.
-  long genericCount(String kind) {
-    return reservations.getGenericResourcesList().stream()
-        .map(GenericResource::getDiscreteResourceSpec)
-        .filter(wanted -> wanted.getKind().equals(kind))
-        .mapToLong(DiscreteGenericResource::getValue)
-        .sum();
   }
 
   /// The first constraint that the node violates, as written; "" for none.

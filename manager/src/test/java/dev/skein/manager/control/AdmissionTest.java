@@ -17,6 +17,7 @@ import com.google.protobuf.UnknownFieldSet;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Endpoint;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GlobalMode;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -76,6 +77,29 @@ class AdmissionTest {
         .isEqualTo(
             "FAILED_PRECONDITION not all managers know `field 900 of service.spec.task_template`"
                 + " yet: update skein on alpha");
+  }
+
+  @Test
+  void aResourceIsReservedByNameOnlyOnceAllManagersCan() {
+    var spec = Specs.web().toBuilder();
+    spec.getTaskTemplateBuilder()
+        .getResourcesBuilder()
+        .getReservationsBuilder()
+        .addGenericResourcesBuilder()
+        .getNamedResourceSpecBuilder()
+        .setKind("gpu")
+        .setValue("one");
+    setLevel(Feature.FEATURE_OPERATIONS_VALUE);
+    assertThat(refusal(create(spec.build())))
+        .contains("can reserve a generic resource by its name");
+    setLevel(Feature.FEATURE_MACHINES_VALUE);
+    admit(create(spec.build()));
+    assertThat(service("web").getSpec()).isEqualTo(spec.build());
+  }
+
+  private void setLevel(int level) {
+    var cluster = Objects.requireNonNull(state().cluster()).toBuilder().setFeatureLevel(level);
+    store.commit(ChangeSets.of(NOW, ChangeSets.update(cluster.build())));
   }
 
   // ---- Services

@@ -99,14 +99,14 @@ class SpecRulesTest {
                     .getDiscreteResourceSpecBuilder()
                     .setKind("gpu")),
         wrong(
-            "generic resource 'gpu=one' is a named one",
+            "generic resource gpu needs a name",
             task ->
                 task.getResourcesBuilder()
                     .getReservationsBuilder()
                     .addGenericResourcesBuilder()
                     .getNamedResourceSpecBuilder()
                     .setKind("gpu")
-                    .setValue("one")),
+                    .setValue("o ne")),
         wrong(
             "unknown placement strategy 9", task -> task.getPlacementBuilder().setStrategyValue(9)),
         wrong(

@@ -178,4 +178,16 @@ class StrategyTest {
         .containsExactly(named("gpu", "one"));
     assertThat(world.running("web")).isEmpty();
   }
+
+  @Test
+  void aResourceThatIsWantedByNameIsNotCountedTwiceAndHasOneHolder() {
+    nodeWith("a", named("gpu", "one"));
+    nodeWith("b", named("gpu", "one"), named("gpu", "two"), named("gpu", "three"));
+    var spec = gpus("web", 2, 1);
+    reservations(spec).addGenericResources(named("gpu", "one"));
+    world.create(spec).work();
+    assertThat(perNode("web")).containsOnlyKeys("b").containsEntry("b", 1L);
+    assertThat(world.running("web").getFirst().getGenericResourcesList())
+        .containsExactly(named("gpu", "two"), named("gpu", "one"));
+  }
 }

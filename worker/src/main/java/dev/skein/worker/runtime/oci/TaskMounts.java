@@ -174,7 +174,11 @@ public final class TaskMounts {
 
   private static FileSystemSource tmpfs(MountSpec mount) {
     var given = mount.getTmpfsOptions();
-    var options = new ArrayList<>(List.of("nosuid", "nodev", "noexec"));
+    var options = new ArrayList<>(List.of("nosuid", "nodev"));
+    if (given.getOptionsCount() == 0
+        || !given.getOptionsList().getLast().getElementsList().contains("exec")) {
+      options.add("noexec");
+    }
     if (given.getSizeBytes() > 0) {
       options.add("size=" + given.getSizeBytes());
     }

@@ -217,14 +217,16 @@ class ContainerMountsTest {
         mounts {type: MOUNT_TYPE_TMPFS target: '/b/inner' tmpfs_options {size_bytes: 8192}}
         mounts {source: '%s' target: '/b' read_only: true bind_options {propagation: 'rslave'}}
         mounts {type: MOUNT_TYPE_TMPFS target: '/t' tmpfs_options {mode: 0710}}
+        mounts {type: MOUNT_TYPE_TMPFS target: '/x' tmpfs_options {options {elements: 'exec'}}}
         """
             .formatted(source);
     assertThat(
             lab.output(
                 image,
                 mounts,
-                "touch /b/x /b/inner/x 2>&1; grep -o size=8k /proc/mounts; stat -c %a /t"))
-        .containsExactly("touch: /b/x: Read-only file system", "size=8k", "710");
+                "touch /b/x /b/inner/x 2>&1; grep -o size=8k /proc/mounts; stat -c %a /t;"
+                    + " grep ' /[tx] .*noexec' /proc/mounts | cut -d' ' -f2"))
+        .containsExactly("touch: /b/x: Read-only file system", "size=8k", "710", "/t");
     assertThatThrownBy(() -> lab.output(image, "mounts {source: '/no/such' target: '/b'}", "true"))
         .hasMessageEndingWith("bind source path does not exist: /no/such");
   }

@@ -70,7 +70,7 @@ public sealed interface RestartDecision {
   }
 
   /// The delay after `streak` restarts in a row: doubled each time, up to the policy's longest.
-  private static Duration delay(RestartPolicy policy, int streak) {
+  static Duration delay(RestartPolicy policy, int streak) {
     var delay = Defaults.restartDelay(policy);
     if (!policy.hasMaxDelay() || streak == 0) {
       return delay;

@@ -14,6 +14,7 @@ import dev.skein.manager.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -51,8 +52,8 @@ public final class RestartPlanner implements Planner {
     return round.plan.build();
   }
 
-  /// The changed slots, and those with an ended task of a changed service: its restart policy may
-  /// be new.
+  /// The changed slots, and those with an ended or delayed task of a changed service: its restart
+  /// policy may be new.
   private static Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
     if (dirty.services().isEmpty() || dirty.everything()) {
       return dirty.slots();
@@ -60,7 +61,9 @@ public final class RestartPlanner implements Planner {
     var slots = new LinkedHashSet<>(dirty.slots());
     for (var id : dirty.services()) {
       for (var task : state.tasksOfService(id)) {
-        if (TaskStates.wantsToRun(task) && TaskStates.isTerminal(task.getStatus().getState())) {
+        var ended =
+            TaskStates.wantsToRun(task) && TaskStates.isTerminal(task.getStatus().getState());
+        if (ended || task.getDesiredState() == TaskState.TASK_STATE_READY) {
           slots.add(Slot.of(task));
         }
       }
@@ -176,15 +179,12 @@ public final class RestartPlanner implements Planner {
     }
 
     private void replaceEnded(Task task, Slot slot, Lineage lineage, ServiceRevisions service) {
-      var policy =
-          Defaults.restartPolicy(
-              service.service().getSpec(), service.of(task).getTask().getRestartPolicy());
-      switch (RestartDecision.of(task, policy)) {
+      switch (RestartDecision.of(task, policy(task, service))) {
         case RestartDecision.Stay() -> {}
         case RestartDecision.Replace(var delay, var restarts, var streak) -> {
           // A task that failed while it waited still serves its delay, or it would be replaced as
           // fast as its node refuses it.
-          if (waits(task, slot)) {
+          if (waits(task, slot, service)) {
             return;
           }
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
@@ -209,7 +209,7 @@ public final class RestartPlanner implements Planner {
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.
     private void start(Task task, Slot slot, Lineage lineage, ServiceRevisions service) {
-      if (waits(task, slot)) {
+      if (waits(task, slot, service)) {
         return;
       }
       if (lineage.hasOneStoppingBeside(task, state)) {
@@ -224,19 +224,29 @@ public final class RestartPlanner implements Planner {
       plan.desire(task, TaskState.TASK_STATE_RUNNING);
     }
 
-    /// Whether the task's restart delay still lasts.
-    private boolean waits(Task task, Slot slot) {
+    private static RestartPolicy policy(Task task, ServiceRevisions service) {
+      return Defaults.restartPolicy(
+          service.service().getSpec(), service.of(task).getTask().getRestartPolicy());
+    }
+
+    /// Whether the task's restart delay still lasts. A policy with a shorter delay shortens it.
+    private boolean waits(Task task, Slot slot, ServiceRevisions service) {
       if (!task.hasStartAfter()) {
         return false;
       }
       var createdAt = Times.instant(task.getCreatedAt());
       var delay = Duration.between(createdAt, Times.instant(task.getStartAfter()));
       var startAt = new Wait(createdAt, delay).end(now);
-      if (now.isBefore(startAt)) {
-        plan.wake(new DirtyKey.OfSlot(slot), startAt);
-        return true;
+      if (!now.isBefore(startAt)) {
+        return false;
       }
-      return false;
+      var asked = RestartDecision.delay(policy(task, service), task.getRestartStreak() - 1);
+      if (asked.compareTo(delay) < 0) {
+        plan.update(task.toBuilder().setStartAfter(Times.timestamp(createdAt.plus(asked))).build());
+      } else {
+        plan.wake(new DirtyKey.OfSlot(slot), startAt);
+      }
+      return true;
     }
   }
 }

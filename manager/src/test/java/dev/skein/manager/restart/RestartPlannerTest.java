@@ -54,6 +54,18 @@ class RestartPlannerTest {
   }
 
   @Test
+  void aShorterDelayAppliesToATaskThatWaitsAlready() {
+    var policy = RestartPolicy.newBuilder().setDelay(Times.proto(Duration.ofHours(1)));
+    world.nodes("a").create(withPolicy(policy)).work();
+    world.fail(world.slot("web", 1)).settle();
+    world.update("web", _ -> withPolicy(policy.setDelay(Times.proto(DELAY))));
+    world.pass(DELAY.minusMillis(1));
+    assertThat(world.slot("web", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_READY);
+    world.pass(Duration.ofMillis(1));
+    assertThat(world.slot("web", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_RUNNING);
+  }
+
+  @Test
   void theRestartDelaySurvivesAChangeOfLeader() {
     world.nodes("a").create(replicated("web", 1)).work();
     world.fail(world.slot("web", 1)).pass(Duration.ofSeconds(3)).changeLeader();

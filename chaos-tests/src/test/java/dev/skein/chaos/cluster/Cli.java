@@ -13,6 +13,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /// The `skein` program, run in this process against one daemon.
 public final class Cli {
@@ -45,7 +46,19 @@ public final class Cli {
 
   /// Runs a command.
   public Outcome run(String... words) {
+    return run(new ByteArrayOutputStream(), words);
+  }
+
+  /// Starts a command that goes on for long.
+  ///
+  /// @return its output so far
+  public Supplier<String> follow(String... words) {
     var out = new ByteArrayOutputStream();
+    Thread.ofPlatform().daemon().start(() -> run(out, words));
+    return () -> out.toString(UTF_8);
+  }
+
+  private Outcome run(ByteArrayOutputStream out, String... words) {
     var err = new ByteArrayOutputStream();
     var begin = System.nanoTime();
     var context =

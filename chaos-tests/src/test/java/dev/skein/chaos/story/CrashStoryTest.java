@@ -4,6 +4,7 @@ import static dev.skein.chaos.cluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
+import dev.skein.chaos.cluster.Cli;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
@@ -17,7 +18,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -65,6 +68,16 @@ final class CrashStoryTest {
                 SERVICE));
     var leader = CLUSTER.leader();
     var others = managers.stream().filter(manager -> manager != leader).toList();
+    var follower = others.getFirst().cli();
+    follower.ok(
+        words(
+            "service create --name counter --constraint ? --process -- sh -c ?",
+            "node.hostname==w1",
+            "i=0; while sleep 0.2; do seq $((i + 1)) $((i + 50)); i=$((i + 50)); done"));
+    var numbers = follower.follow(words("service logs --follow --raw counter"));
+    var events =
+        follower.follow(words("events --since 1h --filter service=counter --filter type=service"));
+    Await.soon("the counter is followed", () -> assertThat(numbers.get()).isNotEmpty());
     try (var writers = Writers.start(4, managers)) {
       writers.awaitMore(30, SOON);
       scale(others.getFirst(), 10);
@@ -81,7 +94,21 @@ final class CrashStoryTest {
       }
       writers.removeServices(leader);
     }
+    requireNoGapsOrRepeats(follower, numbers, events);
     requireEachTaskRunsOnce(10);
+  }
+
+  /// The streams that began under the killed leader go on. Removing the service ends its logs.
+  private static void requireNoGapsOrRepeats(
+      Cli follower, Supplier<String> numbers, Supplier<String> events) throws Exception {
+    var latest = Integer.parseInt(follower.ok(words("service logs --raw --tail 1 counter")));
+    Await.soon(
+        "the logs go on", () -> assertThat(numbers.get().lines().count()).isGreaterThan(latest));
+    assertThat(numbers.get().lines().limit(latest).toList())
+        .isEqualTo(IntStream.rangeClosed(1, latest).mapToObj(Integer::toString).toList());
+    follower.ok("service", "rm", "counter");
+    Await.soon("the events go on", () -> assertThat(events.get()).contains("service remove"));
+    assertThat(events.get()).containsOnlyOnce("service create");
   }
 
   /// Each slot has one running task, and no other task has a live process.

@@ -18,6 +18,9 @@ public final class LogFrames {
   /// Frames with an error from the daemon.
   public static final int SYSTEM_ERROR = 3;
 
+  /// Frames with a remark of the daemon that is no error.
+  public static final int NOTICE = 4;
+
   /// Maximum length of a frame, in bytes.
   public static final int FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -32,7 +35,7 @@ public final class LogFrames {
 
   /// One frame.
   ///
-  /// @param stream [#STDOUT], [#STDERR] or [#SYSTEM_ERROR]
+  /// @param stream [#STDOUT], [#STDERR], [#SYSTEM_ERROR] or [#NOTICE]
   /// @param payload usually a line with its newline; owned by the caller
   @SuppressWarnings("ArrayRecordComponent") // Frames are consumed at once and never compared.
   public record Frame(int stream, byte[] payload) {}
@@ -48,7 +51,7 @@ public final class LogFrames {
     }
     int stream = header[0];
     int length = ByteBuffer.wrap(header, 4, 4).getInt();
-    if (stream < 0 || stream > SYSTEM_ERROR || length < 0 || length > FRAME_BYTES_MAX) {
+    if (stream < 0 || stream > NOTICE || length < 0 || length > FRAME_BYTES_MAX) {
       throw new IOException("the log is malformed: stream " + stream + ", length " + length);
     }
     byte[] payload = in.readNBytes(length);

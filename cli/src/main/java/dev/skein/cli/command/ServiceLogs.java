@@ -103,7 +103,7 @@ final class ServiceLogs {
       query.with("details", 1);
     }
     String tail = arguments.text("tail");
-    return query.with("tail", tail == null ? "all" : tail);
+    return query.with("tail", tail == null ? "all" : tail).with("notices", 1);
   }
 
   /// Prints lines with their tasks. Fetches node names over a separate connection, because the log
@@ -130,6 +130,11 @@ final class ServiceLogs {
         throw new FailureException(
             "error from the daemon in the log: "
                 + new String(payload, StandardCharsets.UTF_8).strip());
+      }
+      if (frame.stream() == LogFrames.NOTICE) {
+        context.err().print("skein: " + new String(payload, StandardCharsets.UTF_8));
+        context.err().flush();
+        return true;
       }
       PrintStream out = frame.stream() == LogFrames.STDERR ? context.err() : context.out();
       int written = 0;

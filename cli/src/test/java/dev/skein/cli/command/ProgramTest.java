@@ -529,11 +529,25 @@ class ProgramTest {
     assertThat(result.err()).isEqualTo("web.1.t1@node-1    | oops\n");
     assertThat(skein.requestLines())
         .contains(
-            "GET /services/s1abcdefghijklmnop/logs?stdout=1&stderr=1&details=1&names=1&tail=5");
+            "GET /services/s1abcdefghijklmnop/logs?stdout=1&stderr=1&details=1&names=1&tail=5&notices=1");
     assertThat(skein.run("service", "logs", "--no-task-ids", "--details", "web").out())
         .isEqualTo("web.1@node-1    | k=v hello\n");
     assertThat(skein.run("service", "logs", "--no-resolve", "web").out())
         .isEqualTo("s1.1.t1@n1    | hello\n");
+  }
+
+  @Test
+  void aNoticeInTheLogsIsNoFailure() {
+    String frames = frame(4, "node n2 was removed\n") + frame(1, "hello\n");
+    skein
+        .on("GET /services/web", SERVICE)
+        .on(
+            "GET /services/s1abcdefghijklmnop/logs",
+            () -> Answer.stream("x", frames.getBytes(StandardCharsets.ISO_8859_1)));
+    Result result = skein.run("service", "logs", "--raw", "web");
+    assertThat(result.code()).isZero();
+    assertThat(result.out()).isEqualTo("hello\n");
+    assertThat(result.err()).isEqualTo("skein: node n2 was removed\n");
   }
 
   @Test

@@ -24,11 +24,13 @@ import java.util.regex.Pattern;
 ///
 /// Warnings about missing lines come last, in one frame of stream 3, where Docker's client stops
 /// with an error. With `warnings=1` each is sent at once. With `names=1` the details include the
-/// task's name.
+/// task's name, and a follower gets lines that stay unfinished. With `notices=1`, frames of stream
+/// 4 tell what is no failure, and tell a follower each warning when it arises.
 final class LogStream {
   static final byte STDOUT = 1;
   static final byte STDERR = 2;
   static final byte SYSTEM_ERROR = 3;
+  private static final byte NOTICE = 4;
   private static final int FRAME_HEADER_BYTES = 8;
   private static final int MAX_WARNINGS = 100;
   private static final Pattern TAIL = Pattern.compile("-?[0-9]{1,9}");
@@ -45,28 +47,33 @@ final class LogStream {
   Response handle(Request request) throws StatusException {
     var options = options(request);
     // Fail now if the object is missing: a started stream can't change its status.
-    var framed = !hasTerminal(control.get(kind, request.parameter("id"))) || !request.isDockers();
+    var found = control.get(kind, request.parameter("id"));
+    var framed = !hasTerminal(found) || !request.isDockers();
     var logs =
         LogsRequest.newBuilder()
-            .setRef(request.parameter("id"))
+            .setRef(id(found))
             .setKind(kind)
-            .setOptions(options)
+            .setOptions(options.toBuilder().setUnfinishedLines(request.flag("names")))
             .build();
     var lines =
         new LineFrames(request.flag("timestamps"), request.flag("details"), request.flag("names"));
     var warnAtOnce = request.flag("warnings");
-    var stream = control.stream();
+    var withNotices = request.flag("notices");
     return new Response.Stream(
         contentType(request.version(), framed),
         client -> {
           Response.Sink sink = framed ? client : frames -> client.write(unframed(frames));
           var warnings = new LinkedHashSet<String>();
           try {
-            var parts = stream.logs(logs);
+            var parts = new SwarmLogs(control, logs);
             for (var part = parts.read(); part != null; part = parts.read()) {
               var frames = lines.of(part);
               if (frames.length > 0) {
                 sink.write(frames);
+              }
+              var notice = part.getNotice() + (options.getFollow() ? part.getWarning() : "");
+              if (withNotices && !notice.isEmpty()) {
+                sink.write(frame(NOTICE, notice));
               }
               if (warnAtOnce && !part.getWarning().isEmpty()) {
                 sink.write(frame(SYSTEM_ERROR, part.getWarning()));
@@ -80,6 +87,12 @@ final class LogStream {
             sink.write(frame(SYSTEM_ERROR, Failures.message(e.getStatus())));
           }
         });
+  }
+
+  /// A name may belong to another service by the time that the call is resumed.
+  private static String id(GetResponse found) {
+    var object = found.getObject();
+    return object.hasTask() ? object.getTask().getId() : object.getService().getId();
   }
 
   private static boolean hasTerminal(GetResponse found) {

@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.log.LogStream;
 import io.grpc.Channel;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
@@ -17,6 +19,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -61,6 +64,8 @@ final class LogPublication {
   /// An item that a reader hands to the sender.
   private sealed interface Piece {
     record Line(LogLine line) implements Piece {}
+
+    record Start(LogPosition position) implements Piece {}
 
     record Warning(String text) implements Piece {}
 
@@ -186,6 +191,9 @@ final class LogPublication {
         taskId,
         () -> {
           var log = open(taskId);
+          if (log != null) {
+            log.starts().forEach(start -> put(new Piece.Start(start)));
+          }
           while (log != null && !cancelled && log.advance()) {
             line.lock();
             try {
@@ -274,7 +282,7 @@ final class LogPublication {
       }
       if (started) {
         try {
-          return runtime.logs(taskId, LogOptions.of(subscription.getOptions()));
+          return runtime.logs(taskId, options(taskId));
         } catch (NoSuchFileException e) {
           // There is no log: the task ended before it was started, or was removed just now.
           return null;
@@ -286,6 +294,18 @@ final class LogPublication {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(LOOK_AGAIN_MS));
     }
     return null;
+  }
+
+  private LogOptions options(String taskId) {
+    var offsets = new EnumMap<LogStream, Long>(LogStream.class);
+    for (var position : subscription.getOptions().getPositionsList()) {
+      for (var stream : LogStream.values()) {
+        if (position.getTaskId().equals(taskId) && position.getStream() == stream.proto()) {
+          offsets.put(stream, position.getOffset());
+        }
+      }
+    }
+    return LogOptions.of(subscription.getOptions()).from(offsets);
   }
 
   private void put(LogLine line) {
@@ -351,6 +371,7 @@ final class LogPublication {
           bytes += line.getSerializedSize();
           message.addLines(line);
         }
+        case Piece.Start(var position) -> message.addStarts(position);
         case Piece.Warning(var text) ->
             message.setWarning(
                 message.getWarning().isEmpty() ? text : message.getWarning() + "; " + text);

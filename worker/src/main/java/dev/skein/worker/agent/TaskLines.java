@@ -1,10 +1,12 @@
 package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogPosition;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogReader;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +31,14 @@ final class TaskLines {
 
   String taskId() {
     return taskId;
+  }
+
+  /// Where the reading of each stream began.
+  List<LogPosition> starts() {
+    var task = LogPosition.newBuilder().setTaskId(taskId);
+    return reader.starts().entrySet().stream()
+        .map(start -> task.setStream(start.getKey().proto()).setOffset(start.getValue()).build())
+        .toList();
   }
 
   /// When the next line was written.
@@ -58,6 +68,12 @@ final class TaskLines {
   }
 
   private LogLine line(LogEntry entry, boolean partial) {
-    return entry.toLine().setTaskId(taskId).setNodeId(nodeId).setPartial(partial).build();
+    return entry
+        .toLine()
+        .setTaskId(taskId)
+        .setNodeId(nodeId)
+        .setPartial(partial)
+        .setEndOffset(entry.end())
+        .build();
   }
 }

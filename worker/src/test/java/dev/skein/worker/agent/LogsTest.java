@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_COMPLETE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.LogPositions;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.LogLine;
@@ -97,11 +98,18 @@ final class LogsTest {
   private static final class Client implements StreamObserver<LogsResponse> {
     final List<LogLine> lines = new CopyOnWriteArrayList<>();
     final List<String> warnings = new CopyOnWriteArrayList<>();
+    final List<String> notices = new CopyOnWriteArrayList<>();
+    final LogPositions positions = new LogPositions();
     final CompletableFuture<Status> ended = new CompletableFuture<>();
 
     @Override
     public void onNext(LogsResponse response) {
+      response.getStartsList().forEach(positions::add);
+      response.getLinesList().forEach(positions::add);
       lines.addAll(response.getLinesList());
+      if (!response.getNotice().isEmpty()) {
+        notices.add(response.getNotice());
+      }
       if (!response.getWarning().isEmpty()) {
         warnings.add(response.getWarning());
       }
@@ -318,5 +326,42 @@ final class LogsTest {
 
     assertThat(status.getCode()).isEqualTo(Status.Code.NOT_FOUND);
     assertThat(status.getDescription()).isEqualTo("service nope not found");
+  }
+
+  @Test
+  void theTasksOfARemovedNodeAreANoticeAndNoFailure() throws Exception {
+    worker("w1");
+    lab.node("w2", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
+    lab.service("s1", List.of("echo", "here"));
+    lab.task("t1", "s1", "w1");
+    lab.task("t2", "s1", "w2");
+    lab.remove(Kinds.NODE, "w2");
+    lab.awaitObserved("t1", TASK_STATE_COMPLETE);
+    var client = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, ALL);
+    assertThat(client.end().isOk()).isTrue();
+    assertThat(client.texts()).containsExactly("here");
+    assertThat(client.warnings).isEmpty();
+    assertThat(client.notices)
+        .containsExactly("node w2 was removed, and with it the logs of 1 task");
+  }
+
+  @Test
+  void aFollowerContinuesWhereItWasEvenWithoutALine() throws Exception {
+    worker("w1");
+    var go = directory.resolve("go");
+    var script =
+        "echo old; while [ ! -e $0 ]; do sleep 0.02; done; echo a; echo b; printf c; sleep 60";
+    lab.service("s1", List.of("sh", "-c", script, go.toString()));
+    lab.run("t1", "s1", "w1");
+    var all = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, FOLLOW);
+    lab.await("the old line", () -> !all.lines.isEmpty());
+    var first = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, FOLLOW.toBuilder().setTail(0).build());
+    lab.await("both streams' starts", () -> first.positions.of(_ -> true).size() == 2);
+    var resumed = FOLLOW.toBuilder().addAllPositions(first.positions.of(_ -> true));
+    Files.createFile(go);
+    var second =
+        logs("s1", ObjectKind.OBJECT_KIND_SERVICE, resumed.setUnfinishedLines(true).build());
+    lab.await("the unfinished line", () -> second.texts().contains("c"));
+    assertThat(second.texts()).containsExactly("a", "b", "c");
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.manager.dispatch.log;
 
 import dev.skein.manager.dispatch.DispatchListener;
+import dev.skein.manager.plan.Lineage;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.LogSubscription;
@@ -161,7 +162,7 @@ public final class LogBroker implements DispatchListener {
       var message =
           LogSubscription.newBuilder()
               .setSubscriptionId(logs.id)
-              .setOptions(call.options(entry.getKey(), later));
+              .setOptions(call.options(logs, later));
       entry.getValue().forEach(task -> message.addTaskIds(task.getId()));
       var sent =
           current.send.test(
@@ -171,12 +172,32 @@ public final class LogBroker implements DispatchListener {
         call.open.add(logs);
       } else {
         call.merge.end(logs.lines);
-        call.client.warn(
-            "node %s is not connected: the logs of %s are missing"
-                .formatted(nodeName(now, entry.getKey()), count(entry.getValue().size())));
-        // A follower gets them when the node returns.
-        entry.getValue().forEach(task -> call.known.remove(task.getId()));
+        away(now, logs);
       }
+    }
+  }
+
+  /// Tells the client about the tasks of a node that can't be asked.
+  private static void away(ClusterState now, NodeLogs logs) {
+    var call = logs.call;
+    var node = now.node(logs.nodeId);
+    var tasks = count(logs.sources.size());
+    if (node == null) {
+      var gone = "node %s was removed, and with it the logs of %s".formatted(logs.nodeId, tasks);
+      // The service's logs are as complete as they will ever be. A single task has none.
+      if (call.taskId.isEmpty()) {
+        call.client.notice(gone);
+      } else {
+        call.client.warn(gone);
+      }
+      return;
+    }
+    // A follower gets them when the node returns, which after a change of leader is at once.
+    call.known.removeAll(logs.sources.keySet());
+    if (!call.resumes() || !call.mayGrow(now) || Lineage.isDown(node)) {
+      call.client.warn(
+          "node %s is not connected: the logs of %s are missing"
+              .formatted(nodeName(now, logs.nodeId), tasks));
     }
   }
 
@@ -229,6 +250,7 @@ public final class LogBroker implements DispatchListener {
 
   private void close(NodeLogs ended) {
     subscriptions.remove(ended.id);
+    ended.close();
     ended.call.merge.end(ended.lines);
     if (ended.call.open.remove(ended)) {
       endIfDone(ended.call);
@@ -266,6 +288,13 @@ public final class LogBroker implements DispatchListener {
     var now = state;
     if (current == null || now == null) {
       return;
+    }
+    // The node has ended what it published in its last session, even if no stream has said so yet.
+    for (var logs : List.copyOf(subscriptions.values())) {
+      if (logs.nodeId.equals(nodeId) && logs.call.mayGrow(now)) {
+        logs.call.lost(logs);
+        close(logs);
+      }
     }
     for (var call : List.copyOf(calls)) {
       if (call.follows()) {

@@ -1,6 +1,7 @@
 package dev.skein.manager.dispatch.log;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.model.LogPositions;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.LogOptions;
@@ -30,13 +31,17 @@ final class LogCall {
   final Set<String> known = new HashSet<>();
 
   final Set<NodeLogs> open = new HashSet<>();
+  /// How far the client was served: a follower continues there when a lost node returns.
+  final LogPositions positions = new LogPositions();
+
   private final LogOptions options;
-  // Time of each lost node's last line: a follower continues there when the node returns.
+  // Time of the last line of each lost node that sends no positions.
   private final Map<String, Timestamp> seenOfNode = new HashMap<>();
 
   LogCall(
       LogsRequest asked, LogClient client, String serviceId, String taskId, InstantSource clock) {
     options = asked.getOptions();
+    options.getPositionsList().forEach(positions::add);
     this.client = client;
     this.merge = new LogMerge(client, !options.getFollow(), clock);
     this.serviceId = serviceId;
@@ -49,6 +54,11 @@ final class LogCall {
 
   boolean follows() {
     return options.getFollow();
+  }
+
+  /// Whether the client continues a call that an earlier leader began.
+  boolean resumes() {
+    return options.getPositionsCount() > 0;
   }
 
   /// Whether a follower may still get more.
@@ -66,11 +76,14 @@ final class LogCall {
   /// The options to send to a node.
   ///
   /// @param later whether the client was already served: it wants all new lines, not a tail
-  LogOptions options(String nodeId, boolean later) {
-    var asked = options.toBuilder();
+  LogOptions options(NodeLogs logs, boolean later) {
+    var asked =
+        options.toBuilder()
+            .clearPositions()
+            .addAllPositions(positions.of(logs.sources::containsKey));
     if (later) {
       asked.setTail(-1);
-      var seen = seenOfNode.get(nodeId);
+      var seen = seenOfNode.get(logs.nodeId);
       if (seen != null) {
         asked.setSince(Times.timestamp(Times.instant(seen).plusNanos(1)));
       }

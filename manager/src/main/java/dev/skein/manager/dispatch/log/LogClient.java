@@ -31,12 +31,13 @@ final class LogClient {
 
   /// Warns the client, for example of missing logs.
   void warn(String warning) {
-    warn(warning, () -> {});
+    add(LogsResponse.newBuilder().setWarning(warning).build(), () -> {});
+    flush();
   }
 
-  /// Warns the client, then runs `sent`.
-  void warn(String warning, Runnable sent) {
-    add(LogsResponse.newBuilder().setWarning(warning).build(), sent);
+  /// Tells the client something that is no failure.
+  void notice(String notice) {
+    add(LogsResponse.newBuilder().setNotice(notice).build(), () -> {});
     flush();
   }
 

@@ -3,6 +3,7 @@ package dev.skein.manager.dispatch.log;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.dispatch.Intake;
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.PublishLogsMessage;
 import io.grpc.Status;
 import java.time.Instant;
@@ -36,6 +37,7 @@ final class NodeLogs {
 
   boolean publishing;
   private volatile @Nullable Timestamp last;
+  private boolean closed;
 
   /// @param id the subscription's id
   /// @param nodeName for messages
@@ -47,7 +49,12 @@ final class NodeLogs {
     this.deadline = deadline;
   }
 
-  /// The time of the last complete line received, or null.
+  /// Takes no more lines, because the node may be asked for them again.
+  synchronized void close() {
+    closed = true;
+  }
+
+  /// The time of the last complete line that came without a position, or null.
   @Nullable Timestamp last() {
     return last;
   }
@@ -56,7 +63,10 @@ final class NodeLogs {
   ///
   /// @param more asks the node for more
   /// @return why the message was refused, or null
-  @Nullable Status take(PublishLogsMessage message, Runnable more) {
+  synchronized @Nullable Status take(PublishLogsMessage message, Runnable more) {
+    if (closed) {
+      return Status.NOT_FOUND.withDescription("nobody asks for these logs any more");
+    }
     if (message.getLinesCount() > LINES_MAX || message.getSerializedSize() > MESSAGE_BYTES_MAX) {
       return Status.INVALID_ARGUMENT.withDescription(
           "%d lines in %d bytes; one message may have %d lines in %d bytes"
@@ -75,20 +85,27 @@ final class NodeLogs {
       if (!Intake.isTime(line.getTimestamp())) {
         return Status.INVALID_ARGUMENT.withDescription("a line without a time");
       }
-      if (!line.getPartial()) {
+      if (!line.getPartial() && !line.hasEndOffset()) {
         last = line.getTimestamp();
       }
       named.add(source.name(line, nodeId));
     }
-    if (!message.getWarning().isEmpty()) {
-      var warning = new Intake().line("warning", message.getWarning(), WARNING_CHARS);
+    if (!message.getStartsList().stream().allMatch(it -> sources.containsKey(it.getTaskId()))) {
+      return Status.PERMISSION_DENIED.withDescription("not a task that was asked for");
+    }
+    message.getStartsList().forEach(call.positions::add);
+    named.forEach(call.positions::add);
+    if (!message.getWarning().isEmpty() || message.getStartsCount() > 0) {
+      var told =
+          LogsResponse.newBuilder()
+              .setWarning(new Intake().line("warning", message.getWarning(), WARNING_CHARS))
+              .addAllStarts(message.getStartsList());
+      // Ask for more only once this is sent, or a node could fill the memory with such messages.
+      call.client.add(told.build(), named.isEmpty() ? more : () -> {});
+      call.client.flush();
       if (named.isEmpty()) {
-        // Ask for more only once the warning is sent, or a node could fill the memory with
-        // warnings.
-        call.client.warn(warning, more);
         return null;
       }
-      call.client.warn(warning);
     }
     call.merge.add(lines, named, more);
     return null;

@@ -57,7 +57,7 @@ public record LogOptions(
         asked.hasUntil() ? Times.instant(asked.getUntil()) : null,
         streams,
         Map.of(),
-        false);
+        asked.getUnfinishedLines());
   }
 
   /// These options with another tail.

@@ -1,0 +1,65 @@
+package dev.skein.model;
+
+import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogPosition;
+import dev.skein.proto.v1.LogStream;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/// How far a follower has read the logs of tasks, so that it can continue after an interruption.
+/// Times would not do, because many lines have the same time. Thread-safe.
+public final class LogPositions {
+  /// The most tasks; their positions fit into one message.
+  private static final int TASKS_MAX = 50_000;
+
+  private final Map<String, Map<LogStream, Long>> offsets = new HashMap<>();
+  private boolean complete = true;
+
+  /// Notes where a stream begins or continues.
+  public void add(LogPosition position) {
+    add(position.getTaskId(), position.getStream(), position.getOffset());
+  }
+
+  /// Notes that a line was read.
+  public synchronized void add(LogLine line) {
+    if (line.hasEndOffset()) {
+      add(line.getTaskId(), line.getStream(), line.getEndOffset());
+    } else {
+      complete = false;
+    }
+  }
+
+  private synchronized void add(String taskId, LogStream stream, long offset) {
+    if (offsets.size() < TASKS_MAX || offsets.containsKey(taskId)) {
+      offsets.computeIfAbsent(taskId, _ -> new EnumMap<>(LogStream.class)).put(stream, offset);
+    } else {
+      complete = false;
+    }
+  }
+
+  /// False if lines would be repeated: a node of an earlier release has sent some, or too many
+  /// tasks.
+  public synchronized boolean isComplete() {
+    return complete;
+  }
+
+  /// The positions of some tasks.
+  public synchronized List<LogPosition> of(Predicate<String> taskIds) {
+    return offsets.entrySet().stream()
+        .filter(task -> taskIds.test(task.getKey()))
+        .flatMap(
+            task ->
+                task.getValue().entrySet().stream()
+                    .map(
+                        stream ->
+                            LogPosition.newBuilder()
+                                .setTaskId(task.getKey())
+                                .setStream(stream.getKey())
+                                .setOffset(stream.getValue())
+                                .build()))
+        .toList();
+  }
+}

@@ -24,7 +24,7 @@ public record ApiConfig(
   /// @param address port 0 picks a free one
   /// @param ca PEM of the clients' certificate authority
   /// @param certificate PEM of the server's certificate chain
-  /// @param key PEM (PKCS#8) of the server's private key
+  /// @param key PEM of the server's private key
   public record Tls(InetSocketAddress address, Path ca, Path certificate, Path key) {}
 
   /// Only the socket, with the default limits.

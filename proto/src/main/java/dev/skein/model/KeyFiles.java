@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -47,7 +49,7 @@ public final class KeyFiles {
 
   /// The certificates of a PEM or DER file, in order.
   public static List<X509Certificate> certificates(Path file) throws IOException {
-    var bytes = TextFile.bytes(file, BYTES_MAX);
+    var bytes = read(file);
     var blocks = blocks(bytes, "CERTIFICATE");
     var certificates = new ArrayList<X509Certificate>();
     try {
@@ -74,7 +76,7 @@ public final class KeyFiles {
 
   /// The first private key of a PEM file: `PRIVATE KEY`, `RSA PRIVATE KEY` or `EC PRIVATE KEY`.
   public static PrivateKey privateKey(Path file) throws IOException {
-    var blocks = blocks(TextFile.bytes(file, BYTES_MAX), "PRIVATE KEY");
+    var blocks = blocks(read(file), "PRIVATE KEY");
     if (blocks.isEmpty()) {
       throw new IOException(file + " holds no private key in PEM form");
     }
@@ -95,6 +97,17 @@ public final class KeyFiles {
       throw new IOException(
           file + " holds a damaged or unsupported key: use RSA, EC with a named curve, or Ed25519",
           e);
+    }
+  }
+
+  /// The JDK's own message for a file that can't be opened is the bare path.
+  private static byte[] read(Path file) throws IOException {
+    try {
+      return TextFile.bytes(file, BYTES_MAX);
+    } catch (NoSuchFileException e) {
+      throw new NoSuchFileException(e.getFile(), null, "no such file");
+    } catch (AccessDeniedException e) {
+      throw new AccessDeniedException(e.getFile(), null, "permission denied");
     }
   }
 

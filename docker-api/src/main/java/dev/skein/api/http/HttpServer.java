@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.api.ApiConfig;
 import dev.skein.api.ApiLimits;
+import dev.skein.model.KeyFiles;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -128,17 +129,15 @@ public final class HttpServer implements AutoCloseable {
 
   private static SslContext sslContext(ApiConfig.Tls tls) throws IOException {
     try {
-      return SslContextBuilder.forServer(tls.certificate().toFile(), tls.key().toFile())
+      return SslContextBuilder.forServer(
+              KeyFiles.privateKey(tls.key()), KeyFiles.certificates(tls.certificate()))
           .sslProvider(SslProvider.JDK)
-          .trustManager(tls.ca().toFile())
+          .trustManager(KeyFiles.certificates(tls.ca()))
           .clientAuth(ClientAuth.REQUIRE)
           .protocols("TLSv1.3")
           .build();
-    } catch (IllegalArgumentException e) {
-      throw new IOException(
-          "no usable certificates for the API in %s, %s, %s: %s"
-              .formatted(tls.ca(), tls.certificate(), tls.key(), e.getMessage()),
-          e);
+    } catch (IOException | IllegalArgumentException e) {
+      throw new IOException("no usable certificates for the API: " + e.getMessage(), e);
     }
   }
 

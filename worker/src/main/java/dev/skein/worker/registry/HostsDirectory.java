@@ -210,9 +210,6 @@ record HostsDirectory(Path directory, Path bundle, ImageName image) {
       LOG.warn("the authorities in {} are not used: {}", bundle, e.getMessage());
     }
     for (var file : files) {
-      if (!Files.isReadable(directory.resolve(file))) {
-        throw new IOException("there is no file " + file);
-      }
       trusted.addAll(KeyFiles.certificates(directory.resolve(file)));
     }
     return trusted;

@@ -80,6 +80,7 @@ class FileSystemSourceTest {
 
   /// The mount point is missing, so the call fails before it reaches for a server.
   @Test
+  @Tag("root")
   void cifsOptionsReachTheKernelUnchangedAndNoCommandLine(@TempDir Path directory)
       throws Exception {
     var options = "user=bob,password=S,,E\"CRET,ro,noatime,_netdev,vers=3.0";

@@ -2,6 +2,7 @@ package dev.skein.overlay;
 
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.SandboxRecord.Link;
 import java.util.List;
 
 /// The network that a task or one-off container asks for.
@@ -12,13 +13,15 @@ import java.util.List;
 ///     listen
 ///     on them regardless of its variables
 /// @param dnsServers answer for names outside the cluster; empty for the node's name servers
+/// @param bridges its links to the node's own bridge networks, without their names
 public record AttachRequest(
     String id,
     Mode mode,
     List<NetworkAttachment> networks,
     List<PortConfig> ports,
     boolean keepTargets,
-    List<String> dnsServers) {
+    List<String> dnsServers,
+    List<Link> bridges) {
 
   /// The kind of network.
   public enum Mode {
@@ -28,7 +31,7 @@ public record AttachRequest(
     NONE,
     /// A way out, and to the node's other tasks on `bridge`.
     BRIDGE,
-    /// Overlay networks, and a way out unless all are internal.
+    /// Networks that users have created, and a way out unless all are internal.
     OVERLAY
   }
 
@@ -37,5 +40,17 @@ public record AttachRequest(
     networks = List.copyOf(networks);
     ports = List.copyOf(ports);
     dnsServers = List.copyOf(dnsServers);
+    bridges = List.copyOf(bridges);
+  }
+
+  /// A request without bridge networks.
+  public AttachRequest(
+      String id,
+      Mode mode,
+      List<NetworkAttachment> networks,
+      List<PortConfig> ports,
+      boolean keepTargets,
+      List<String> dnsServers) {
+    this(id, mode, networks, ports, keepTargets, dnsServers, List.of());
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.kernel.Namespace;
@@ -33,7 +32,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -163,31 +161,39 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
             .addAllNameServers(request.dnsServers())
             .addAllPorts(hostPorts.forward(request.id(), request.ports()));
     try {
-      return build(request.id(), record.build(), request.networks());
+      return build(request.id(), record.build(), request.networks(), request.bridges());
     } catch (NetworkRejection e) {
       detach(request.id());
       throw e;
     }
   }
 
-  /// Changes the overlay networks of an attached container. Those that stay are not touched.
+  /// Changes the overlay and bridge networks of an attached container. Those that stay are not
+  /// touched.
   ///
   /// @throws NetworkRejection if it has no namespace of its own, or can't join one of them
-  public Attachment reconnect(String id, List<NetworkAttachment> networks) throws NetworkRejection {
+  public Attachment reconnect(String id, List<NetworkAttachment> networks, List<Link> bridges)
+      throws NetworkRejection {
     synchronized (reconnecting) {
       var sandbox =
           fabric
               .sandbox(id)
               .orElseThrow(
                   () -> new NetworkRejection("container " + id + " has no network of its own"));
-      return build(id, sandbox.record(), networks);
+      return build(id, sandbox.record(), networks, bridges);
     }
   }
 
-  private Attachment build(String id, SandboxRecord before, List<NetworkAttachment> networks)
+  private Attachment build(
+      String id, SandboxRecord before, List<NetworkAttachment> networks, List<Link> bridges)
       throws NetworkRejection {
     try {
-      var wanted = before.toBuilder().clearLinks().addAllLinks(links(before, networks)).build();
+      var links = new ArrayList<Link>();
+      for (var attachment : networks) {
+        links.add(link(before, attachment));
+      }
+      links.addAll(bridges);
+      var wanted = SandboxLinks.replace(before, links);
       return attachment(Namespace.together(() -> fabric.build(id, wanted)));
     } catch (NetworkRejection e) {
       throw e;
@@ -196,36 +202,20 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  private List<Link> links(SandboxRecord before, List<NetworkAttachment> wanted)
-      throws NetworkRejection {
-    var links = new ArrayList<>(before.getLinksList());
-    links.removeIf(link -> wanted.stream().noneMatch(each -> serves(link, each)));
-    for (var attachment : wanted) {
-      if (links.stream().noneMatch(link -> serves(link, attachment))) {
-        var name =
-            IntStream.iterate(before.getBridged() ? 1 : 0, i -> i + 1)
-                .mapToObj(i -> "eth" + i)
-                .filter(free -> links.stream().noneMatch(link -> link.getName().equals(free)))
-                .findFirst()
-                .orElseThrow();
-        var network = joinable(attachment.getNetworkId(), links);
-        links.add(
-            Link.newBuilder()
-                .setName(name)
-                .setNetwork(network)
-                .addAllAddresses(attachment.getAddressesList())
-                .build());
+  private Link link(SandboxRecord before, NetworkAttachment attachment) throws NetworkRejection {
+    for (var link : before.getLinksList()) {
+      if (link.getNetwork().getId().equals(attachment.getNetworkId())
+          && link.getAddressesList().equals(attachment.getAddressesList())) {
+        return link;
       }
     }
-    return links;
+    return Link.newBuilder()
+        .setNetwork(joinable(attachment.getNetworkId()))
+        .addAllAddresses(attachment.getAddressesList())
+        .build();
   }
 
-  private static boolean serves(Link link, NetworkAttachment attachment) {
-    return link.getNetwork().getId().equals(attachment.getNetworkId())
-        && link.getAddressesList().equals(attachment.getAddressesList());
-  }
-
-  private Network joinable(String networkId, List<Link> others) throws NetworkRejection {
+  private Network joinable(String networkId) throws NetworkRejection {
     require(support.overlay(), "make overlay networks");
     var overlay = table.networks().get(networkId);
     if (overlay == null) {
@@ -236,18 +226,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     if (Networks.isEncrypted(network.getSpec())) {
       require(support.encryption(), "encrypt network " + name);
     }
-    for (var other : others) {
-      if (subnets(network).anyMatch(own -> subnets(other.getNetwork()).anyMatch(own::overlaps))) {
-        throw new NetworkRejection(
-            "the subnets of networks %s and %s overlap, so one task can't join both"
-                .formatted(other.getNetwork().getSpec().getName(), name));
-      }
-    }
     return network;
-  }
-
-  private static Stream<Cidr> subnets(Network network) {
-    return network.getSubnetsList().stream().map(config -> Cidr.parse(config.getSubnet()));
   }
 
   private static void require(Optional<String> missing, String what) throws NetworkRejection {

@@ -82,7 +82,8 @@ final class ReturnPathAsRootTest {
   @Test
   void aNetworkThatIsJoinedLaterMayCoverTheNodesOwn() throws IOException {
     hosts.network("wide", "192.0.2.0/24").setInternal(true);
-    host.networks.reconnect("web", List.of(host.allocate("web", "wide", "192.0.2.50/24")));
+    host.networks.reconnect(
+        "web", List.of(host.allocate("web", "wide", "192.0.2.50/24")), List.of());
 
     assertThat(answersTo(Hosts.STRANGER)).containsOnly("web " + Hosts.STRANGER);
     assertThat(get(host.own(), host.address(), web.ports().getFirst().getPublishedPort()))

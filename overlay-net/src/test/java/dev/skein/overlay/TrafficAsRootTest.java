@@ -180,9 +180,10 @@ final class TrafficAsRootTest {
     host.task("db", "net", "10.0.1.2/24");
     var shell = hosts.serve(host.attach("shell", Mode.BRIDGE, List.of()), "shell");
 
-    host.networks.reconnect("shell", List.of(host.allocate("shell", "net", "10.0.1.3/24")));
+    host.networks.reconnect(
+        "shell", List.of(host.allocate("shell", "net", "10.0.1.3/24")), List.of());
     assertThat(get(shell, dig(shell, "db").getFirst())).isEqualTo("db 10.0.1.3");
-    host.networks.reconnect("shell", List.of());
+    host.networks.reconnect("shell", List.of(), List.of());
     assertThat(isCutOff(shell, "10.0.1.2")).isTrue();
   }
 

@@ -120,6 +120,19 @@ public final class Subnet {
     return reserved.contains(address) ? null : withPrefix(address);
   }
 
+  /// An address that a user has chosen, with the subnet's prefix length. It may lie outside the
+  /// range.
+  ///
+  /// @throws IllegalArgumentException if it is reserved or not in the subnet
+  public String fixed(String given) {
+    var address = NumericAddress.parse(given).orElse(null);
+    if (address == null || !cidr.contains(address) || reserved.contains(address)) {
+      throw new IllegalArgumentException(
+          "%s is not a free address of subnet %s".formatted(given, config.getSubnet()));
+    }
+    return withPrefix(address);
+  }
+
   /// The range, for messages.
   @Override
   public String toString() {

@@ -31,6 +31,7 @@ public final class StandaloneWorker implements AutoCloseable {
 
   private final Runtimes runtimes;
   private final NodeNetworks networks;
+  private final NodeEngine engine;
   private final LocalServer local;
 
   /// Takes over the one-off containers, removes the tasks of a former swarm, and starts to serve.
@@ -46,7 +47,7 @@ public final class StandaloneWorker implements AutoCloseable {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     try {
-      var engine =
+      engine =
           new NodeEngine(
               config.directory().resolve(ONE_OFFS),
               runtimes.containers(),
@@ -96,6 +97,7 @@ public final class StandaloneWorker implements AutoCloseable {
   @Override
   public void close() {
     local.close();
+    engine.close();
     networks.close();
     runtimes.close();
   }

@@ -320,9 +320,70 @@ final class EngineStoryTest {
         "localhost");
     sh("docker network connect --alias gate open door");
     eventually("docker exec " + WEB + fetch.replace("web", "gate"), "localhost");
-    sh("docker network disconnect open door");
+    sh("docker rename door portal");
+    eventually("docker exec " + WEB + fetch.replace("web", "portal"), "localhost");
+    sh("docker rename portal door && docker network disconnect open door");
+    var spare = skein.ok(words("network create --attachable spare")).strip();
+    sh("docker network connect " + spare + " door");
+    var keys = "{{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}";
+    assertThat(sh("docker inspect -f '" + keys + "{{.NetworkSettings.IPAddress}}' door"))
+        .startsWith("bridge spare 169.254.");
+    sh("docker network disconnect spare door");
+    skein.ok("network", "rm", "spare");
     assertThat(sh("docker exec door ls /sys/class/net")).doesNotContain("eth1");
     sh("docker rm -f door");
+  }
+
+  @Test
+  void containersFindEachOtherOnlyInTheirOwnBridgeNetwork() throws Exception {
+    sh("docker network create --subnet 172.30.0.0/24 inner && docker network create outer");
+    sh(
+        "docker run -d --name db --network inner --network-alias store --ip 172.30.0.9 $IMAGE httpd"
+            + " -f -h /etc");
+    sh("docker run -d --name app --network outer $IMAGE sleep 999");
+    var fetch = "docker exec app timeout 2 wget -qO- http://%s/hosts";
+    assertThat(sh("! " + fetch.formatted("172.30.0.9") + " && echo apart")).endsWith("apart");
+    sh("docker network connect --link db:primary inner app");
+    for (var name : List.of("db", "store", "primary", "db.inner")) {
+      eventually(fetch.formatted(name), "172.30.0.9");
+    }
+    assertThat(sh(1, "docker rename db app")).contains("already in use");
+    sh("docker rename db base");
+    eventually(fetch.formatted("base"), "172.30.0.9");
+    assertThat(
+            sh(
+                "docker network inspect -f '{{.Scope}}{{range .Containers}} {{.Name}}{{end}}'"
+                    + " inner"))
+        .matches("local (app base|base app)");
+    assertThat(sh(1, "docker network rm inner")).contains("has active endpoints");
+    sh("docker rm -f app base && docker network rm inner");
+    assertThat(sh("docker network prune -f")).contains("outer");
+  }
+
+  @Test
+  void trafficThroughAPublishedPortIsCounted() throws Exception {
+    sh("docker run -d --name shop --network open -p 8097:80 $IMAGE httpd -f -h /bin");
+    var url = "http://" + lab.node("w1").address() + ":8097/busybox";
+    eventually(
+        "docker run --rm --network host $IMAGE timeout 10 wget -qO /dev/null "
+            + url
+            + " && docker stats --no-stream --format '{{.NetIO}}' shop",
+        "MB");
+    sh("docker rm -f shop");
+  }
+
+  @Test
+  void aRestartPolicyHoldsUntilItsLimitOrAStop() throws Exception {
+    var state = "docker inspect -f '{{.State.Status}} {{.RestartCount}}' ";
+    sh("docker run -d --name twice --restart on-failure:2 $IMAGE sh -c 'echo run; exit 3'");
+    sh("docker run -d --name ever --restart unless-stopped $IMAGE true");
+    eventually(state + "twice", "exited 2");
+    assertThat(sh("docker logs twice")).isEqualTo("run\nrun\nrun");
+    eventually("docker inspect -f '{{ne (print .RestartCount) \"0\"}}' ever", "true");
+    assertThat(sh("docker stop ever && " + state + "ever")).contains("exited");
+    assertThat(sh("docker update --restart no ever && docker start -a ever && " + state + "ever"))
+        .endsWith("exited 0");
+    sh("docker rm twice ever");
   }
 
   @Test
@@ -331,7 +392,6 @@ final class EngineStoryTest {
         List.of(
             "--privileged",
             "--pid host",
-            "--restart always",
             "-p 127.0.0.1:1:1",
             "--health-cmd true",
             "--cpu-shares 5")) {
@@ -354,8 +414,14 @@ final class EngineStoryTest {
     var pid = sh("docker inspect -f '{{.State.Pid}}' tool");
     var throughIt = "docker -H unix:///proc/" + pid + "/root/docker.sock ps";
     assertThat(sh(throughIt)).contains("tool");
+    sh("docker network create home && docker network connect home tool");
+    sh("docker run -d --name phoenix --restart on-failure --network home $IMAGE httpd -f -h /etc");
+    var phoenix = sh("docker inspect -f '{{.State.Pid}}' phoenix");
     lab.node("w1").kill();
+    sh("kill -KILL " + phoenix);
     lab.node("w1").start();
+    eventually("docker exec tool timeout 3 wget -qO- http://phoenix/hosts", "localhost");
+    sh("docker rm -f phoenix");
     eventually(throughIt, "tool");
     awaitTasks();
     eventually("docker exec tool timeout 3 wget -qO- http://web/hosts", "localhost");

@@ -13,11 +13,12 @@ import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.proto.v1.ContainerConfig;
-import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerRemoval;
+import dev.skein.proto.v1.ContainerRename;
 import dev.skein.proto.v1.ContainerSignal;
 import dev.skein.proto.v1.ContainerStats;
+import dev.skein.proto.v1.ContainerUpdate;
 import dev.skein.proto.v1.ContainerWait;
 import dev.skein.proto.v1.LogsRequest;
 import io.grpc.Context;
@@ -54,10 +55,6 @@ final class ContainerRoutes {
           "pause",
           "POST /containers/{id}/unpause",
           "unpause",
-          "POST /containers/{id}/rename",
-          "rename",
-          "POST /containers/{id}/update",
-          "update",
           "POST /commit",
           "commit");
 
@@ -108,9 +105,9 @@ final class ContainerRoutes {
         Route.of("POST", "/containers/{id}/restart", this::restart),
         Route.of("POST", "/containers/{id}/kill", this::kill),
         Route.of("POST", "/containers/{id}/wait", this::await),
-        Route.of("DELETE", "/containers/{id}", this::remove),
-        Route.of("POST", "/networks/{id}/connect", this::connect),
-        Route.of("POST", "/networks/{id}/disconnect", this::disconnect));
+        Route.of("POST", "/containers/{id}/rename", this::rename),
+        Route.of("POST", "/containers/{id}/update", this::update),
+        Route.of("DELETE", "/containers/{id}", this::remove));
   }
 
   private Response list(Request request) throws StatusException {
@@ -147,15 +144,34 @@ final class ContainerRoutes {
     containers
         .call()
         .create(
-            ContainerInfo.newBuilder()
-                .setId(id)
-                .setName(name.startsWith("/") ? name : "/" + name)
-                .setConfig(config)
-                .build());
+            ContainerInfo.newBuilder().setId(id).setName(slashed(name)).setConfig(config).build());
     var json = new JsonObject();
     json.addProperty("Id", id);
     json.add("Warnings", new JsonArray());
     return new Response.Json(201, json);
+  }
+
+  private static String slashed(String name) {
+    return name.startsWith("/") ? name : "/" + name;
+  }
+
+  private Response rename(Request request) throws StatusException {
+    var name = slashed(requireNonNullElse(request.query("name"), ""));
+    containers
+        .call()
+        .rename(ContainerRename.newBuilder().setRef(request.parameter("id")).setName(name).build());
+    return DONE;
+  }
+
+  private Response update(Request request) throws StatusException {
+    var update = Queries.body(request, ContainerUpdate.getDefaultInstance());
+    if (update.getRestartPolicy().getName().isEmpty()) {
+      throw ApiException.badRequest("nothing to update: only the restart policy can change");
+    }
+    containers.call().update(update.toBuilder().setRef(request.parameter("id")).build());
+    var json = new JsonObject();
+    json.add("Warnings", new JsonArray());
+    return Response.json(json);
   }
 
   private Response start(Request request) throws StatusException {
@@ -322,21 +338,5 @@ final class ContainerRoutes {
       }
       throw e;
     }
-  }
-
-  private Response connect(Request request) throws StatusException {
-    containers.call().connect(connection(request));
-    return new Response.Empty(200);
-  }
-
-  private Response disconnect(Request request) throws StatusException {
-    containers.call().disconnect(connection(request));
-    return new Response.Empty(200);
-  }
-
-  private static ContainerConnection connection(Request request) {
-    return Queries.body(request, ContainerConnection.getDefaultInstance()).toBuilder()
-        .setNetwork(request.parameter("id"))
-        .build();
   }
 }

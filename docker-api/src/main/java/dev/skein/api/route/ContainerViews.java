@@ -68,6 +68,10 @@ final class ContainerViews {
   }
 
   private static String status(ContainerState state, Instant now) {
+    if (state.getRestarting()) {
+      return "Restarting (%d) %s ago"
+          .formatted(state.getExitCode(), since(state.getFinishedAt(), now));
+    }
     if (state.getRunning()) {
       return "Up "
           + since(state.getStartedAt(), now)

@@ -23,7 +23,13 @@ final class NetworkViews {
   private NetworkViews() {}
 
   static String scope(Network network) {
-    return Networks.isLocal(network.getId()) ? "local" : "swarm";
+    return Networks.isLocal(network.getId()) || isBridge(network) ? "local" : "swarm";
+  }
+
+  /// Whether a user has created the network for this node alone.
+  static boolean isBridge(Network network) {
+    return network.getSpec().getDriver().equals(Networks.BRIDGE)
+        && !Networks.isLocal(network.getId());
   }
 
   static JsonObject summary(Network network) {
@@ -53,15 +59,19 @@ final class NetworkViews {
   /// Adds this node's endpoints and the network's nodes; if verbose, all services with their tasks.
   static JsonObject inspected(NetworkDelta detail, String nodeId, boolean verbose) {
     var json = summary(detail.getNetwork());
+    var bridge = isBridge(detail.getNetwork());
     var nodes = new TreeMap<String, String>();
     for (var endpoint : detail.getEndpointsList()) {
       nodes.put(endpoint.getNodeId(), endpoint.getNodeAddr());
-      if (endpoint.getNodeId().equals(nodeId)) {
+      if (bridge || endpoint.getNodeId().equals(nodeId)) {
         var container = endpoint(endpoint);
         container.addProperty("IPv4Address", address(detail.getNetwork(), endpoint, 0));
         container.addProperty("IPv6Address", address(detail.getNetwork(), endpoint, 1));
         json.getAsJsonObject("Containers").add(endpoint.getId(), container);
       }
+    }
+    if (bridge) {
+      return json;
     }
     var peers = new JsonArray();
     nodes.forEach((id, address) -> peers.add(object(Map.of("Name", id, "IP", address))));

@@ -38,7 +38,7 @@ public final class RouteTable {
                 new SwarmRoutes(client, node).routes(),
                 new BackupRoutes(client, node, clock).routes(),
                 new NodeRoutes(client, node).routes(),
-                new NetworkRoutes(client, node, clock).routes(),
+                new NetworkRoutes(client, node, containers, clock).routes(),
                 new ServiceRoutes(client, node, new ServiceNames(random)).routes(),
                 new UpgradeRoutes(client).routes(),
                 tasks.routes(),

@@ -138,8 +138,12 @@ public final class Fabric {
     // The rules come before the links that they guard.
     applyHostRules(false);
     locked(() -> plug(sandbox, known.isPresent()));
-    sandbox.serve(table, false);
+    sandbox.serve(tableOf(sandbox), false);
     return sandbox;
+  }
+
+  private Supplier<NetworkTable> tableOf(Sandbox sandbox) {
+    return () -> Bridges.seenBy(sandbox, sandboxes.values(), table.get());
   }
 
   private void create(Sandbox sandbox) throws IOException {
@@ -276,7 +280,8 @@ public final class Fabric {
   }
 
   private void serve(List<Sandbox> tasks, boolean check) {
-    tasks.forEach(task -> problems.attempt(part(task) + ", rules", () -> task.serve(table, check)));
+    tasks.forEach(
+        task -> problems.attempt(part(task) + ", rules", () -> task.serve(tableOf(task), check)));
   }
 
   private static void inParallel(List<Sandbox> tasks, Consumer<Sandbox> change) {
@@ -367,7 +372,7 @@ public final class Fabric {
   /// Starts the name servers of what was recovered.
   public void serveNames() {
     for (var task : sandboxes.values()) {
-      problems.attempt(part(task) + ", rules", () -> task.serveNames(table));
+      problems.attempt(part(task) + ", rules", () -> task.serveNames(tableOf(task)));
     }
   }
 

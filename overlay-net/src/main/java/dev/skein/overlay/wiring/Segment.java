@@ -114,7 +114,11 @@ final class Segment {
     var inner = link.getName();
     try (var task = new Netlink(sandbox.namespace())) {
       if (!links.containsKey(port)) {
-        task.addVeth(inner, CommandWords.mac(link.getAddresses(0)), mtu(), port, namespace);
+        var mac =
+            link.getMacAddress().isEmpty()
+                ? CommandWords.mac(link.getAddresses(0))
+                : link.getMacAddress();
+        task.addVeth(inner, mac, mtu(), port, namespace);
         links.put(port, DOWN);
       }
       if (link.getAddressesList().stream().noneMatch(address -> address.contains(":"))) {
@@ -136,7 +140,10 @@ final class Segment {
   }
 
   private int mtu() throws IOException {
-    if (mtu == 0) {
+    if (mtu == 0 && Bridges.isBridge(network)) {
+      var chosen = Networks.mtu(network.getSpec());
+      mtu = chosen == 0 ? node.mtu() : chosen;
+    } else if (mtu == 0) {
       mtu = node.mtu(network);
     }
     return mtu;

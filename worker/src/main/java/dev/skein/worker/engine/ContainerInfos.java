@@ -116,7 +116,9 @@ final class ContainerInfos {
             .setWorkingDir(requireNonNullElse(whole.workdir(), ""));
     whole.env().forEach((name, value) -> config.addEnv(name + "=" + value));
     spec.getEnvList().stream().filter(unset -> !unset.contains("=")).forEach(config::addEnv);
-    info.getHostConfigBuilder().getRestartPolicyBuilder().setName("no");
+    if (!RestartPolicies.isSet(info.getHostConfig())) {
+      info.getHostConfigBuilder().getRestartPolicyBuilder().setName("no");
+    }
     info.getHostConfigBuilder().getLogConfigBuilder().setType("json-file");
     for (var mount : spec.getMountsList()) {
       var point =

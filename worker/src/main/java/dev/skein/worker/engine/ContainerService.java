@@ -1,44 +1,37 @@
 package dev.skein.worker.engine;
 
-import static dev.skein.proto.v1.LogStream.LOG_STREAM_STDERR;
-import static dev.skein.proto.v1.LogStream.LOG_STREAM_STDOUT;
-import static java.util.Objects.requireNonNull;
-
 import com.google.protobuf.Empty;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerList;
 import dev.skein.proto.v1.ContainerProcesses;
 import dev.skein.proto.v1.ContainerRef;
 import dev.skein.proto.v1.ContainerRemoval;
+import dev.skein.proto.v1.ContainerRename;
 import dev.skein.proto.v1.ContainerResize;
 import dev.skein.proto.v1.ContainerSignal;
 import dev.skein.proto.v1.ContainerState;
 import dev.skein.proto.v1.ContainerStats;
+import dev.skein.proto.v1.ContainerUpdate;
 import dev.skein.proto.v1.ContainerWait;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
-import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.log.LogOptions;
-import dev.skein.worker.runtime.log.LogStream;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
-import java.time.Duration;
 import java.time.InstantSource;
-import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,12 +41,14 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   private static final Logger LOG = LoggerFactory.getLogger(ContainerService.class);
   private final NodeContainers containers;
   private final ContainerRuntime runtime;
+  private final ContainerStops stops;
   private final InstantSource clock;
 
   ContainerService(NodeContainers containers, InstantSource clock) {
     this.containers = containers;
     this.clock = clock;
     runtime = containers.runtime();
+    stops = new ContainerStops(containers);
   }
 
   @FunctionalInterface
@@ -96,10 +91,10 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void inspect(ContainerRef request, StreamObserver<ContainerInfo> caller) {
-    Calls.answer(caller, () -> withVolumePaths(containers.find(request.getRef())));
+    Calls.answer(caller, () -> withPaths(containers.find(request.getRef())));
   }
 
-  private ContainerInfo withVolumePaths(ContainerInfo container) {
+  private ContainerInfo withPaths(ContainerInfo container) {
     var info = container.toBuilder();
     for (var mount : info.getMountsBuilderList()) {
       try {
@@ -124,51 +119,12 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void start(ContainerRef request, StreamObserver<Empty> caller) {
-    perform(caller, () -> change(request.getRef(), containers.oneOffs()::start));
+    perform(caller, () -> change(request.getRef(), containers.runs()::start));
   }
 
   @Override
   public void stop(ContainerSignal request, StreamObserver<Empty> caller) {
-    perform(
-        caller,
-        () -> {
-          var container = containers.find(request.getRef());
-          halt(container, request);
-          // Its ports are free when the answer comes.
-          containers.oneOffs().ended(container.getId());
-        });
-  }
-
-  private void halt(ContainerInfo container, ContainerSignal how)
-      throws IOException, InterruptedException {
-    var run = runtime.access().find(container.getId()).orElse(null);
-    if (run == null || run.exit().isDone()) {
-      return;
-    }
-    var signal =
-        how.getSignal().isEmpty() ? run.spec().stopSignal() : Signal.parse(how.getSignal());
-    end(
-        container,
-        signal,
-        how.hasSeconds() ? RunOptions.grace(how.getSeconds()) : run.spec().stopGrace());
-    containers.events().publish(container, "stop");
-  }
-
-  private void end(ContainerInfo container, Signal signal, Duration grace)
-      throws IOException, InterruptedException {
-    announce(container, signal);
-    try {
-      runtime.stop(container.getId(), signal, grace).get();
-    } catch (ExecutionException e) {
-      throw new IOException(
-          "cannot stop the container: " + requireNonNull(e.getCause()).getMessage(), e);
-    }
-  }
-
-  private void announce(ContainerInfo container, Signal signal) {
-    containers
-        .events()
-        .publish(container, "kill", Map.of("signal", Integer.toString(signal.number())));
+    perform(caller, () -> stops.stop(containers.find(request.getRef()), request));
   }
 
   /// A task's container only stops: its service replaces it.
@@ -179,14 +135,14 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
         () -> {
           var found = containers.find(request.getRef());
           if (!ContainerAccess.isOneOff(found.getId()) && found.getState().getRunning()) {
-            halt(found, request);
+            stops.halt(found, request);
             return;
           }
           change(
               found.getId(),
               container -> {
-                halt(container, request);
-                containers.oneOffs().start(container);
+                stops.halt(container, request);
+                containers.runs().start(container);
                 containers.events().publish(container, "restart");
               });
         });
@@ -194,20 +150,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void kill(ContainerSignal request, StreamObserver<Empty> caller) {
-    perform(
-        caller,
-        () -> {
-          var container = running(request.getRef());
-          var signal =
-              request.getSignal().isEmpty() ? Signal.KILL : Signal.parse(request.getSignal());
-          if (signal.equals(Signal.KILL)) {
-            end(container, signal, Duration.ZERO);
-            containers.oneOffs().ended(container.getId());
-          } else {
-            announce(container, signal);
-            runtime.signal(container.getId(), signal);
-          }
-        });
+    perform(caller, () -> stops.kill(running(request.getRef()), request));
   }
 
   @Override
@@ -223,6 +166,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
                     containers
                         .oneOffs()
                         .remove(removable(container, request), request.getVolumes()));
+            containers.runs().forget(found.getId());
           } else {
             runtime.remove(removable(found, request).getId());
           }
@@ -236,6 +180,29 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
               .formatted(container.getName()));
     }
     return container;
+  }
+
+  @Override
+  public void rename(ContainerRename request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () ->
+            change(
+                request.getRef(),
+                container -> containers.oneOffs().rename(container.getId(), request.getName())));
+  }
+
+  @Override
+  public void update(ContainerUpdate request, StreamObserver<Empty> caller) {
+    perform(
+        caller,
+        () ->
+            change(
+                request.getRef(),
+                container ->
+                    containers
+                        .oneOffs()
+                        .setRestartPolicy(container.getId(), request.getRestartPolicy())));
   }
 
   @Override
@@ -255,7 +222,9 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
                 container ->
                     containers
                         .oneOffs()
-                        .reconnect(container, ContainerNetworks.with(container, request))));
+                        .reconnect(
+                            container.getId(),
+                            ContainerEndpoints.with(container, request, containers.bridges()))));
   }
 
   @Override
@@ -269,8 +238,9 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
                     containers
                         .oneOffs()
                         .reconnect(
-                            container,
-                            ContainerNetworks.without(container, request.getNetwork()))));
+                            container.getId(),
+                            ContainerEndpoints.without(
+                                container, request.getNetwork(), containers.bridges()))));
   }
 
   @Override
@@ -310,7 +280,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     try (var _ = containers.events().subscribe(id, happened::add)) {
       var state = containers.find(id).getState();
       sink.send(state);
-      var over = condition.equals("not-running") && !state.getRunning();
+      var over = condition.equals("not-running") && (!state.getRunning() || state.getRestarting());
       while (!over) {
         var event = happened.take();
         var died = event.getAction().equals("die");
@@ -335,17 +305,10 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
             return;
           }
           try (var reader = runtime.logs(request.getRef(), LogOptions.of(request.getOptions()))) {
-            for (var entry = reader.next(); entry != null; entry = reader.next()) {
-              var line =
-                  LogLine.newBuilder()
-                      .setLine(entry.bytes())
-                      .setPartial(entry.partial())
-                      .setTimestamp(Times.timestamp(entry.at()))
-                      .setStream(
-                          entry.stream() == LogStream.STDERR
-                              ? LOG_STREAM_STDERR
-                              : LOG_STREAM_STDOUT);
-              sink.send(LogsResponse.newBuilder().addLines(line).build());
+            for (var batch = reader.nextEntries(); !batch.isEmpty(); batch = reader.nextEntries()) {
+              var lines = LogsResponse.newBuilder();
+              batch.forEach(entry -> lines.addLines(entry.toLine()));
+              sink.send(lines.build());
             }
           }
         });
@@ -354,5 +317,20 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   @Override
   public void events(EventsRequest request, StreamObserver<Event> caller) {
     Calls.stream(caller, sink -> containers.events().stream(request, sink));
+  }
+
+  @Override
+  public void listNetworks(Empty request, StreamObserver<NetworkUpdate> caller) {
+    Calls.answer(caller, () -> containers.bridges().withMembers(containers.all()));
+  }
+
+  @Override
+  public void createNetwork(Network request, StreamObserver<Empty> caller) {
+    perform(caller, () -> containers.bridges().create(request, clock.instant()));
+  }
+
+  @Override
+  public void removeNetwork(Network request, StreamObserver<Empty> caller) {
+    perform(caller, () -> containers.bridges().remove(request.getId()));
   }
 }

@@ -39,7 +39,9 @@ final class NodeContainers implements ContainerAccess.Listener {
   private final ContainerNetworks networks;
   private final Function<String, @Nullable WorkerTask> tasks;
   private final ContainerEvents events;
+  private final BridgeNetworks bridges;
   private final OneOffs oneOffs;
+  private final OneOffRuns runs;
   private final Instant begun;
   private final CountDownLatch adopted = new CountDownLatch(1);
 
@@ -61,7 +63,10 @@ final class NodeContainers implements ContainerAccess.Listener {
     this.tasks = tasks;
     begun = clock.instant();
     events = new ContainerEvents(clock);
-    oneOffs = new OneOffs(directory, runtime, networks, events);
+    bridges = new BridgeNetworks(directory.resolve("networks"));
+    var joined = new OneOffNetworks(networks, bridges);
+    oneOffs = new OneOffs(directory, runtime, joined, events);
+    runs = new OneOffRuns(oneOffs, runtime, joined, events);
   }
 
   /// Reads the one-off containers. Call it before the agent is made, which frees unclaimed
@@ -81,7 +86,7 @@ final class NodeContainers implements ContainerAccess.Listener {
         Thread.startVirtualThread(() -> runtime.access().renewSocket(container));
       }
     }
-    known.forEach(id -> Thread.startVirtualThread(() -> oneOffs.ended(id)));
+    known.forEach(id -> Thread.startVirtualThread(() -> runs.adopt(id)));
     adopted.countDown();
   }
 
@@ -105,6 +110,15 @@ final class NodeContainers implements ContainerAccess.Listener {
   OneOffs oneOffs() throws InterruptedException {
     adopted.await();
     return oneOffs;
+  }
+
+  OneOffRuns runs() {
+    return runs;
+  }
+
+  BridgeNetworks bridges() throws InterruptedException {
+    adopted.await();
+    return bridges;
   }
 
   /// The newest first.
@@ -192,7 +206,9 @@ final class NodeContainers implements ContainerAccess.Listener {
             });
   }
 
-  private void ended(ContainerInfo container, Exit exit, Instant since) {
+  private void ended(ContainerInfo started, Exit exit, Instant since) {
+    // It may have been renamed.
+    var container = oneOffs.find(started.getId()).orElse(started);
     var details = Map.of("exitCode", Integer.toString(exit.code()));
     if (exit.at().isBefore(since)) {
       events.repeat(container, "die", details);
@@ -203,7 +219,7 @@ final class NodeContainers implements ContainerAccess.Listener {
       events.publish(container, "die", details);
     }
     if (ContainerAccess.isOneOff(container.getId())) {
-      Thread.startVirtualThread(() -> oneOffs.ended(container.getId()));
+      Thread.startVirtualThread(() -> runs.ended(container.getId()));
     }
   }
 

@@ -66,6 +66,18 @@ public final class NodeEngine {
 
   /// Begins to serve outside a swarm. Call it in place of [#attach].
   public void serveAlone() {
+    networks.leaveSwarm();
     containers.adopt();
+  }
+
+  /// Stops all one-off containers because the machine shuts down, each by its signal and grace
+  /// period. The next daemon starts those that have a restart policy. Blocks.
+  public void stopAll() {
+    containers.runs().stopAll();
+  }
+
+  /// Restarts no container any more. Containers keep running.
+  public void close() {
+    containers.runs().close();
   }
 }

@@ -8,6 +8,7 @@ import dev.skein.model.Networks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
+import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.worker.disk.CheckedFile;
 import dev.skein.worker.disk.SetAside;
@@ -32,8 +33,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Containers that users make on this node, outside any service. Each has a file with what was
-/// asked for; the runtime knows whether it runs. Thread-safe: one container changes on one thread
-/// at a time.
+/// asked for; the runtime knows whether it runs. In the file, `running` means that the container
+/// has been started and not tidied up, and `restarting` that it has to start again. Thread-safe:
+/// one container changes on one thread at a time.
 final class OneOffs {
   private static final Logger LOG = LoggerFactory.getLogger(OneOffs.class);
   private static final Pattern NAME = Pattern.compile("/[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}");
@@ -42,7 +44,7 @@ final class OneOffs {
 
   private final Path directory;
   private final ContainerRuntime runtime;
-  private final ContainerNetworks networks;
+  private final OneOffNetworks networks;
   private final ContainerEvents events;
   private final Map<String, ContainerInfo> records = new ConcurrentHashMap<>();
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
@@ -54,10 +56,7 @@ final class OneOffs {
   }
 
   OneOffs(
-      Path directory,
-      ContainerRuntime runtime,
-      ContainerNetworks networks,
-      ContainerEvents events) {
+      Path directory, ContainerRuntime runtime, OneOffNetworks networks, ContainerEvents events) {
     this.directory = directory;
     this.runtime = runtime;
     this.networks = networks;
@@ -66,6 +65,7 @@ final class OneOffs {
 
   /// Reads the files of an earlier daemon, and claims the networks of what ran then.
   void load() throws IOException {
+    networks.bridges().load();
     if (!Files.isDirectory(directory)) {
       return;
     }
@@ -85,7 +85,7 @@ final class OneOffs {
     records.values().stream().filter(OneOffs::holdsNetworks).forEach(networks::adopt);
   }
 
-  private static boolean holdsNetworks(ContainerInfo record) {
+  static boolean holdsNetworks(ContainerInfo record) {
     return record.getState().getRunning();
   }
 
@@ -96,19 +96,43 @@ final class OneOffs {
   /// The container with its present state.
   Optional<ContainerInfo> find(String id) {
     return Optional.ofNullable(records.get(id))
-        .map(record -> record.toBuilder().setState(state(id)).build());
+        .map(record -> record.toBuilder().setState(state(record)).build());
   }
 
-  private ContainerState state(String id) {
-    return ContainerInfos.state(runtime.access().find(id).orElse(null));
+  /// The container as its file has it. Only for a [Change].
+  ContainerInfo record(String id) {
+    return requireNonNull(records.get(id));
+  }
+
+  private ContainerState state(ContainerInfo record) {
+    var state = ContainerInfos.state(runtime.access().find(record.getId()).orElse(null));
+    if (state.getRunning()) {
+      return state;
+    }
+    // Why its latest start failed.
+    var ended =
+        state.toBuilder()
+            .mergeFrom(ContainerState.newBuilder().setError(record.getState().getError()).build());
+    // The file hears of an end a moment after the runtime.
+    var due =
+        holdsNetworks(record)
+            && state.getStatus().equals("exited")
+            && RestartPolicies.restarts(record, state.getExitCode());
+    return due || record.getState().getRestarting()
+        ? ended.setStatus("restarting").setRunning(true).setRestarting(true).build()
+        : ended.build();
+  }
+
+  private static void checkName(String name) {
+    require(
+        NAME.matcher(name).matches(),
+        "invalid container name "
+            + name.substring(1)
+            + ": use up to 128 letters, digits, _ . and -");
   }
 
   void create(ContainerInfo request, Instant now) throws IOException, RuntimeRejection {
-    require(
-        NAME.matcher(request.getName()).matches(),
-        "invalid container name "
-            + request.getName().substring(1)
-            + ": use up to 128 letters, digits, _ . and -");
+    checkName(request.getName());
     require(
         request.getSerializedSize() <= CONFIG_BYTES_MAX,
         "the container's options exceed " + CONFIG_BYTES_MAX + " bytes");
@@ -119,7 +143,7 @@ final class OneOffs {
             .setCreated(Times.timestamp(now))
             .setHostConfig(config.getHostConfig())
             .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
-            .setNetworkSettings(ContainerNetworks.wanted(config));
+            .setNetworkSettings(ContainerEndpoints.wanted(config, networks.bridges()));
     if (config.getHostname().isEmpty()) {
       // The environment takes it from here.
       info.getConfigBuilder()
@@ -150,20 +174,25 @@ final class OneOffs {
     require(
         records.size() < CONTAINERS_MAX,
         "this node has " + CONTAINERS_MAX + " one-off containers, its limit: remove some");
-    for (var other : records.values()) {
-      if (other.getName().equals(container.getName())) {
-        throw Calls.conflict(
-            "Conflict. The container name \"%s\" is already in use by container \"%s\". Remove that container to use the name again."
-                .formatted(other.getName(), other.getId()));
-      }
-    }
+    requireUnused(container.getName());
     SetAside.unlessDirectory(directory);
     save(container);
     locks.put(container.getId(), new ReentrantLock());
     events.publish(container, "create");
   }
 
-  private void save(ContainerInfo record) throws IOException {
+  private void requireUnused(String name) {
+    for (var other : records.values()) {
+      if (other.getName().equals(name)) {
+        throw Calls.conflict(
+            "Conflict. The container name \"%s\" is already in use by container \"%s\". Remove that container to use the name again."
+                .formatted(other.getName(), other.getId()));
+      }
+    }
+  }
+
+  /// Part of a [Change].
+  void save(ContainerInfo record) throws IOException {
     CheckedFile.write(directory.resolve(record.getId()), record.toByteArray(), true);
     records.put(record.getId(), record);
   }
@@ -179,69 +208,47 @@ final class OneOffs {
     }
   }
 
-  /// A [Change] that starts a container unless it runs.
-  void start(ContainerInfo container) throws IOException, RuntimeRejection, InterruptedException {
-    var id = container.getId();
-    if (state(id).getRunning()) {
-      return;
+  /// Part of a [Change]: gives a container other networks, at once if it has joined its own.
+  void reconnect(String id, NetworkSettings wanted) throws IOException, InterruptedException {
+    var record = record(id);
+    var settings = isConnected(record) ? networks.rejoin(record, wanted) : wanted;
+    save(record.toBuilder().setNetworkSettings(settings).build());
+  }
+
+  /// A container that waits for its restart may have failed to join its networks.
+  private boolean isConnected(ContainerInfo record) {
+    return ContainerInfos.state(runtime.access().find(record.getId()).orElse(null)).getRunning()
+        || networks.hasNamespace(record.getId());
+  }
+
+  /// Part of a [Change]. The managers know a container by its name, so it has to leave its overlay
+  /// networks and join them again.
+  void rename(String id, String name) throws IOException, InterruptedException {
+    checkName(name);
+    var before = record(id);
+    require(
+        !name.equals(before.getName()),
+        "the container has the name " + name.substring(1) + " already");
+    synchronized (this) {
+      requireUnused(name);
+      save(before.toBuilder().setName(name).build());
     }
-    try {
-      var task = RunOptions.task(container);
-      var joined = networks.join(container);
-      save(
-          container.toBuilder()
-              .setState(ContainerState.newBuilder().setRunning(true))
-              .setNetworkSettings(joined.settings())
-              .build());
-      runtime
-          .access()
-          .start(
-              task.withContainer(requireNonNull(task.container()).withNetwork(joined.network())),
-              container.getImage(),
-              container.getHostConfig().getConsoleSizeList());
-    } catch (IOException | RuntimeRejection | RuntimeException e) {
-      // Attached and waiting clients must not wait for a start.
-      events.publish(container, "die", Map.of("exitCode", "128"));
-      tidy(container);
-      throw e;
+    events.publish(record(id), "rename", Map.of("oldName", before.getName()));
+    if (networks.hasNamespace(id)) {
+      var rest = networks.withoutOverlays(before);
+      reconnect(id, rest);
+      if (!rest.equals(before.getNetworkSettings())) {
+        reconnect(id, before.getNetworkSettings());
+      }
     }
   }
 
-  /// Frees what a container needs only while it runs, and removes it if that was asked for.
-  void ended(String id) {
-    try {
-      change(
-          id,
-          container -> {
-            if (!container.getState().getRunning()
-                && holdsNetworks(requireNonNull(records.get(id)))) {
-              tidy(container);
-            }
-          });
-    } catch (NoSuchFileException e) {
-      // It is removed already.
-    } catch (IOException | RuntimeRejection | InterruptedException | RuntimeException e) {
-      LOG.warn("cannot tidy up after container {}: {}", id, e.getMessage());
-    }
-  }
-
-  private void tidy(ContainerInfo container) throws IOException {
-    if (container.getHostConfig().getAutoRemove()) {
-      remove(container, true);
-    } else {
-      save(
-          container.toBuilder().clearState().setNetworkSettings(networks.leave(container)).build());
-    }
-  }
-
-  /// Part of a [Change]: gives a container other networks, at once if it runs.
-  void reconnect(ContainerInfo container, NetworkSettings wanted)
-      throws IOException, InterruptedException {
-    var settings = container.getState().getRunning() ? networks.rejoin(container, wanted) : wanted;
-    save(
-        requireNonNull(records.get(container.getId())).toBuilder()
-            .setNetworkSettings(settings)
-            .build());
+  /// Part of a [Change].
+  void setRestartPolicy(String id, HostConfig.Restart policy) throws IOException {
+    var record = record(id).toBuilder();
+    RestartPolicies.check(record.getHostConfigBuilder().setRestartPolicy(policy).build());
+    save(record.build());
+    events.publish(record(id), "update");
   }
 
   /// Part of a [Change]: removes a container, even if it runs.

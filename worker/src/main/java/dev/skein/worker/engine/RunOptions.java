@@ -65,9 +65,7 @@ final class RunOptions {
   }
 
   private static void refuseUnsupported(ContainerConfig config, HostConfig host) {
-    require(
-        Set.of("", "no").contains(host.getRestartPolicy().getName()),
-        "--restart is not supported: create a service instead");
+    RestartPolicies.check(host);
     require(
         config.getHealthcheck().getSerializedSize() == 0
             || config.getHealthcheck().getTestList().equals(List.of("NONE")),

@@ -129,12 +129,12 @@ public final class ProcFs {
   /// The bytes that one network link has carried.
   public record LinkTraffic(String name, long receivedBytes, long sentBytes) {}
 
-  /// The traffic of the `eth` links in a process's network namespace; empty if it has ended.
+  /// The traffic of a task's links to its networks and to its node; empty if it has ended.
   public static List<LinkTraffic> linkTraffic(long pid) {
     // The columns: the link's name, eight for receiving, eight for sending. Bytes come first.
     return table(pid + "/net/dev").stream()
         .map(line -> line.strip().split("[:\\s]+", -1))
-        .filter(columns -> columns[0].startsWith("eth"))
+        .filter(columns -> columns[0].matches("(eth|gw)[0-9]+"))
         .map(
             columns ->
                 new LinkTraffic(columns[0], Long.parseLong(columns[1]), Long.parseLong(columns[9])))

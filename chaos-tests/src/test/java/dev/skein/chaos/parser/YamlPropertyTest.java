@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.cli.yaml.YamlDocument.InvalidException;
+import java.util.List;
 import java.util.Optional;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;
@@ -63,6 +64,9 @@ class YamlPropertyTest extends ParserProperties {
   @Example
   void whatIsNotOneDocumentIsRefused() {
     refused("a: 1\n---\nb: 2\n", "a second document begins: keep only one");
+    for (var text : List.of("a: \"\\UFFFFFFFF\"", "<<: a", "<<: [[a]]", "a: !<%zz> b")) {
+      check(text);
+    }
     refused("a: \033", "YAML does not allow the character U+001B");
   }
 

@@ -13,6 +13,8 @@ import java.nio.file.StandardCopyOption;
 import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /// The user's logins for registries. They are where Docker's client has them: in its `config.json`,
 /// or with the credential helper that this file names.
@@ -36,7 +38,12 @@ public final class LoginStore {
         return object;
       }
     } catch (Json.SyntaxException e) {
-      // Reported below, without quoting a secret.
+      // Only the place: the rest of the message may quote a secret.
+      Matcher place =
+          Pattern.compile(" at line \\d+ column \\d+").matcher(String.valueOf(e.getMessage()));
+      if (place.find()) {
+        throw new IOException(source + " holds no JSON object: there is a mistake" + place.group());
+      }
     }
     throw new IOException(source + " holds no JSON object");
   }

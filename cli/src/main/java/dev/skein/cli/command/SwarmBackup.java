@@ -8,6 +8,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -49,6 +50,11 @@ final class SwarmBackup {
   private static int runBackup(CommandContext context, Arguments arguments) throws IOException {
     BackupFile file = file(arguments);
     byte[] passphrase = passphrase(arguments, true);
+    if (isHardToType(passphrase)) {
+      context.warn(
+          "the passphrase has a space at one end, several lines, or bytes that are no text in"
+              + " UTF-8. They count, so keep an exact copy.");
+    }
     try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
       context.out().print(words(file.save(client, passphrase)));
     }
@@ -57,6 +63,14 @@ final class SwarmBackup {
             + arguments.argument(0)
             + ". Keep it and its passphrase outside the swarm.");
     return ExitCode.SUCCESS;
+  }
+
+  /// Whether typing what an editor shows would give another passphrase.
+  private static boolean isHardToType(byte[] passphrase) {
+    String text =
+        new String(TextFile.unmarked(passphrase), StandardCharsets.UTF_8)
+            .replaceFirst("[\r\n]+\\z", "");
+    return !UserText.oneLine(UserText.pasted(text)).equals(text) || text.indexOf('\uFFFD') >= 0;
   }
 
   static Leaf inspect() {

@@ -18,7 +18,6 @@ import org.snakeyaml.engine.v2.events.ScalarEvent;
 import org.snakeyaml.engine.v2.exceptions.Mark;
 import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
 import org.snakeyaml.engine.v2.exceptions.ReaderException;
-import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 import org.snakeyaml.engine.v2.nodes.Node;
 import org.snakeyaml.engine.v2.nodes.ScalarNode;
 import org.snakeyaml.engine.v2.schema.CoreSchema;
@@ -77,7 +76,8 @@ public final class YamlDocument {
       throw new InvalidException(
           1 + (int) text.codePoints().limit(e.getPosition()).filter(c -> c == '\n').count(),
           "YAML does not allow the character U+%04X".formatted(e.getCodePoint()));
-    } catch (YamlEngineException | IllegalArgumentException e) {
+    } catch (RuntimeException e) {
+      // The library lets the JDK's exceptions through too, for example for an invalid escape.
       throw new InvalidException(1, "this is not YAML: " + e.getMessage());
     }
   }

@@ -99,4 +99,23 @@ class UsersTextTest {
     skein.refuse("DELETE /services/web", 400, "template: wrong\\n  {{x}}\\n    ^");
     assertThat(skein.run("service", "rm", "web").err()).endsWith("wrong\n  {{x}}\n    ^\n");
   }
+
+  @Test
+  void aMistakeInDockersConfigurationIsLocated() throws IOException {
+    Files.writeString(directory.resolve("config.json"), "{\n\"auths\": {},\n}");
+    skein.environment("DOCKER_CONFIG", directory.toString());
+    assertThat(skein.run("logout").err())
+        .contains("config.json holds no JSON object: there is a mistake at line 3");
+  }
+
+  @Test
+  void aPassphraseThatEndsInASpaceGetsAWarning() throws IOException {
+    var file = directory.resolve("passphrase");
+    var backup =
+        words("swarm backup --passphrase-file " + file + " " + directory.resolve("backup"));
+    Files.writeString(file, "correct horse battery \r\n");
+    assertThat(skein.run(backup).err()).contains("keep an exact copy");
+    Files.writeString(file, "correct horse battery\r\n", StandardCharsets.UTF_16);
+    assertThat(skein.run(backup).err()).doesNotContain("Warning");
+  }
 }

@@ -83,13 +83,11 @@ final class HostFiles {
     }
     if (dns.getOptionsCount() > 0) {
       lines.removeIf(line -> line.startsWith("options"));
-    }
-    if (!embedded.isEmpty()) {
-      lines.add(ResolverOptions.line(dns.getOptionsList()));
-    } else if (dns.getOptionsCount() > 0) {
       lines.add("options " + String.join(" ", dns.getOptionsList()));
     }
-    return lines;
+    return network == null || embedded.isEmpty()
+        ? lines
+        : ResolverOptions.complete(lines, network.addresses());
   }
 
   private static List<String> ofNode(String name) throws IOException {

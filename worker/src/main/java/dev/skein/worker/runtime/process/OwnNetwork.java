@@ -28,8 +28,10 @@ final class OwnNetwork {
     var lines = new ArrayList<>(Files.readAllLines(NODE_RESOLVER, StandardCharsets.ISO_8859_1));
     lines.removeIf(line -> line.startsWith("nameserver"));
     network.nameServers().forEach(server -> lines.add("nameserver " + server));
-    lines.add(ResolverOptions.line(List.of()));
-    var resolver = Files.write(directory.path().resolve(RESOLVER), lines);
+    var resolver =
+        Files.write(
+            directory.path().resolve(RESOLVER),
+            ResolverOptions.complete(lines, network.addresses()));
     Files.setPosixFilePermissions(resolver, PosixFilePermissions.fromString("rw-r--r--"));
     Files.writeString(directory.path().resolve(NAMESPACE), network.namespace().toString());
   }

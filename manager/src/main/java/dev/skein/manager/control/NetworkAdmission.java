@@ -18,13 +18,17 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Limits;
+import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -61,7 +65,9 @@ final class NetworkAdmission {
     var network = Network.newBuilder().setId(id).setSpec(spec).setVni(vni(state, id));
     network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
     addSubnets(state, spec, network);
-    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, network.build())).with(warnings(spec));
+    var created = network.build();
+    return Admitted.of(id, ChangeSets.create(Kinds.NETWORK, created))
+        .with(Stream.concat(warnings(spec).stream(), coveredNodes(state, created)).toList());
   }
 
   private static List<String> warnings(NetworkSpec spec) {
@@ -79,6 +85,32 @@ final class NetworkAdmission {
               + " routes");
     }
     return warnings;
+  }
+
+  /// A warning for each subnet that contains a node's address. No task has an address in `ingress`.
+  private static Stream<String> coveredNodes(ClusterState state, Network network) {
+    return network.getSubnetsList().stream()
+        .filter(_ -> !network.getSpec().getIngress())
+        .flatMap(config -> coveredNode(state, config.getSubnet()).stream());
+  }
+
+  private static Optional<String> coveredNode(ClusterState state, String subnet) {
+    var range = Cidr.parse(subnet);
+    return state.nodes().values().stream()
+        .filter(node -> addresses(node).anyMatch(range::contains))
+        .map(NodeNames::of)
+        .min(Comparator.naturalOrder())
+        .map(
+            node ->
+                ("subnet %s contains the address of node %s, and tasks in this network can't"
+                        + " connect to machines in that subnet: choose another subnet, or leave it"
+                        + " out to get a free one")
+                    .formatted(subnet, node));
+  }
+
+  private static Stream<InetAddress> addresses(Node node) {
+    return Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr())
+        .flatMap(address -> NumericAddress.parse(address).stream());
   }
 
   static Admitted remove(ClusterState state, String ref) throws Rejection {
@@ -226,9 +258,7 @@ final class NetworkAdmission {
         .flatMap(network -> network.getSubnetsList().stream())
         .forEach(subnet -> used.add(Cidr.parse(subnet.getSubnet())));
     state.nodes().values().stream()
-        .flatMap(
-            node -> Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr()))
-        .flatMap(address -> NumericAddress.parse(address).stream())
+        .flatMap(NetworkAdmission::addresses)
         .forEach(address -> used.add(new Cidr(address, Integer.SIZE)));
     var pools = NetworkCatalog.pools(state);
     var size = NetworkCatalog.subnetSize(state);

@@ -132,6 +132,22 @@ class NetworkTest {
   }
 
   @Test
+  void aSubnetThatContainsANodeGetsAWarning() throws Rejection {
+    world.node("n1", node -> node.setStatus(node.getStatus().toBuilder().setAddr("10.8.2.9")));
+    world.node(
+        "n2",
+        node -> node.setDescription(node.getDescription().toBuilder().setDataPathAddr("fd00::7")));
+
+    var covering = spec("a", "10.8.0.0/16", "10.9.0.0/24", "fd00::/64").build();
+    assertThat(NetworkAdmission.create(world.state(), covering, "id").warnings())
+        .satisfiesExactly(
+            first -> assertThat(first).contains("10.8.0.0/16 contains the address of node", "n1"),
+            second -> assertThat(second).contains("fd00::/64 contains the address of node", "n2"));
+    assertThat(NetworkAdmission.create(world.state(), spec("b").build(), "id").warnings())
+        .isEmpty();
+  }
+
+  @Test
   void theStateRefusesASubnetOrAnAddressThatWasGivenTwice() throws Rejection {
     var simultaneous = admit(spec("b"));
     network(spec("a"));

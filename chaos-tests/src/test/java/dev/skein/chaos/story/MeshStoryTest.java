@@ -12,6 +12,7 @@ import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Scraped;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
+import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Underlay;
@@ -124,7 +125,8 @@ class MeshStoryTest {
         printf '#!/bin/sh\\necho; echo "container for $REMOTE_ADDR:"' > cgi-bin/index.cgi
         chmod +x cgi-bin/index.cgi && exec httpd -f -p 0.0.0.0:80
         """;
-    cli.ok(words("network create -d overlay back"));
+    // The client and the nodes have addresses in this subnet too.
+    cli.ok(words("network create -d overlay --subnet " + Isolation.NETWORK + "0/24 back"));
     cli.ok(words("service rm web"));
     cli.ok(
         words(

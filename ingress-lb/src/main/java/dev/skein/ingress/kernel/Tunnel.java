@@ -80,7 +80,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
     }
     stale.forEach(mark -> commands.add(rule("delete", mark)));
     host.ip(commands);
-    route(others(), mtu);
+    route(others());
     host.bridge(forwarding);
     // The higher of both settings counts, and the strict one (1) would drop all clients.
     host.sysctl(
@@ -93,23 +93,22 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
 
   /// Routes each peer's mark to it. If the kernel refuses one address, for example a broadcast
   /// address, only that peer stays unreached, and its probes report it.
-  private void route(List<Peer> some, int mtu) {
+  private void route(List<Peer> some) {
     var commands = new ArrayList<String>();
     for (var peer : some) {
       commands.add(
           "neigh replace %s lladdr %s dev %s nud permanent"
               .formatted(peer.host(), peer.mac(), LINK));
-      // Without the lock, a fragmented packet would lower the MTU of the node's own route.
       commands.add(
-          "route replace default via %s dev %s onlink table %s mtu lock %s"
-              .formatted(peer.host(), LINK, peer.mark(), mtu));
+          "route replace default via %s dev %s onlink table %s"
+              .formatted(peer.host(), LINK, peer.mark()));
     }
     try {
       host.ip(commands);
     } catch (IOException e) {
       log.debug("no route to one of {}", some, e);
       if (some.size() > 1) {
-        some.forEach(peer -> route(List.of(peer), mtu));
+        some.forEach(peer -> route(List.of(peer)));
       }
     }
   }

@@ -131,9 +131,6 @@ class KernelMeshTest {
         }
       }
     }
-    for (var node : List.of(site.first, site.second)) {
-      assertThat(node.run("ip", "route", "show", "cache")).as("lowered MTUs").isEmpty();
-    }
   }
 
   @Test

@@ -23,7 +23,7 @@ final class ConfigFile {
   /// The flag that names the file.
   static final String FLAG = "config-file";
 
-  private static final Set<String> ONE_START_ONLY = Set.of(FLAG, "force-new-cluster");
+  private static final Set<String> ONE_START_ONLY = Set.of(FLAG, "force-new-cluster", "purge");
 
   private ConfigFile() {}
 

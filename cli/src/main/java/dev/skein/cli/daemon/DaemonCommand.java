@@ -17,6 +17,7 @@ import dev.skein.cli.command.VersionCommand;
 import dev.skein.node.Daemon;
 import dev.skein.node.DaemonOptions;
 import dev.skein.node.FailFast;
+import dev.skein.node.TaskLeftovers;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.state.ratis.RatisLogging;
 import dev.skein.state.seal.BoringSsl;
@@ -92,7 +93,11 @@ public final class DaemonCommand implements CommandProvider {
             Flag.bool(
                 "force-new-cluster",
                 "If this manager's log is damaged or not all there, go on with what is left of it,"
-                    + " as the only manager"))
+                    + " as the only manager"),
+            Flag.bool(
+                "purge",
+                "Remove the containers, local networks and images of a node outside a swarm, and"
+                    + " exit"))
         .examples(
             "skein daemon",
             "skein daemon --metrics-addr 10.0.0.5:9323",
@@ -112,6 +117,10 @@ public final class DaemonCommand implements CommandProvider {
     RatisLogging.quiet();
     RPC_STREAMS.setLevel(Level.SEVERE);
     nameMachine();
+    if (arguments.is("purge")) {
+      TaskLeftovers.purge(dataRoot(context, arguments));
+      return ExitCode.SUCCESS;
+    }
     BoringSsl.install();
     context.interrupts().arm();
     Runnable die = () -> Runtime.getRuntime().halt(ExitCode.FAILURE);

@@ -46,6 +46,7 @@ final class ConfigFileTest {
           hostname: | hostname needs one value
           label: {a: b} | label needs a list of key=value
           force-new-cluster: true | only on the command line
+          purge: true             | only on the command line
           hostname=a | expected lines like
           {hostname: a, hostname: b} | duplicate key
           {[a]: b} | expected lines like

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.Command;
 import dev.skein.chaos.cluster.Docker;
+import dev.skein.chaos.cluster.Launcher;
+import dev.skein.chaos.cluster.Script;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.cli.dev.SystemCommand;
@@ -203,5 +206,49 @@ class ImageStoryTest {
     manager.ok("image", "pull", image);
     manager.ok("logout", registry.host());
     assertThat(manager.fails("image", "pull", image)).contains("skein login");
+  }
+
+  /// Only the shipped jars show this: their build removes a provider that other tests have.
+  @Test
+  @Order(7)
+  void keysInTheirTraditionalFormsServeTheApiTheClientAndRegistries() throws Exception {
+    var node = CLUSTER.node("w1");
+    var keys = Files.createDirectory(home.resolve("keys"));
+    var script =
+        """
+        cd "$0"
+        openssl genrsa -traditional -out rsa.key
+        openssl ecparam -genkey -name prime256v1 -out ec.key
+        for kind in rsa ec; do
+          openssl req -x509 -key $kind.key -subj /CN=$kind -addext subjectAltName=IP:$1 -out $kind.crt
+        done
+        """;
+    Command.run(List.of("sh", "-ec", script, keys.toString(), node.address()), Map.of()).ok();
+    var listen = node.address() + ":2376";
+    node.useOptions(
+        "--api-listen=" + listen,
+        "--api-tlscacert=" + keys.resolve("ec.crt"),
+        "--api-tlscert=" + keys.resolve("rsa.crt"),
+        "--api-tlskey=" + keys.resolve("rsa.key"));
+    node.terminate();
+    node.start();
+    CLUSTER.awaitReady(2, 1);
+    Files.writeString(
+        Files.createDirectories(CLUSTER.sandbox().directory().resolve("certs.d/_default"))
+            .resolve("hosts.toml"),
+        "client = [['%1$s/ec.crt', '%1$s/ec.key']]".formatted(keys));
+
+    var pull =
+        Script.run(
+            Launcher.script(),
+            Map.of(),
+            "--host=tcp://" + listen,
+            "--tlscacert=" + keys.resolve("rsa.crt"),
+            "--tlscert=" + keys.resolve("ec.crt"),
+            "--tlskey=" + keys.resolve("ec.key"),
+            "image",
+            "pull",
+            CLUSTER.image());
+    assertThat(pull.ok().text()).contains("Downloaded newer image");
   }
 }

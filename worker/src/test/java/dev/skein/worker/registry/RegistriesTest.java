@@ -129,7 +129,11 @@ class RegistriesTest {
     assertThatThrownBy(() -> digest(host)).hasMessageContaining("can't be reached");
     configure(host, server + client + "ca = '../own.crt'");
     assertThat(digest(host)).startsWith("sha256:");
-    configure(host, server + client + "skip_verify = true");
+    var misnamed = server.replace("127.0.0.1", "localhost");
+    configure(host, misnamed + client + "ca = '../own.crt'");
+    assertThatThrownBy(() -> digest(host)).hasMessageContaining("bears another name");
+
+    configure(host, misnamed + client + "skip_verify = true");
     assertThat(digest(host)).startsWith("sha256:");
 
     // Docker's way to say the same.
@@ -151,6 +155,9 @@ class RegistriesTest {
             + " subjectAltName=IP:127.0.0.1 -keyout own.key -out own.crt";
     assertThat(new ProcessBuilder(openssl.split(" ")).directory(certs.toFile()).start().waitFor())
         .isZero();
+    // The traditional form, as Docker's manual makes keys.
+    var convert = new ProcessBuilder("openssl", "ec", "-in", "own.key", "-out", "own.key");
+    assertThat(convert.directory(certs.toFile()).start().waitFor()).isZero();
     var config =
         """
         version: 0.1

@@ -26,7 +26,9 @@ import org.jspecify.annotations.Nullable;
 /// | `status` | the supervisor | `started PID START SUPERVISOR START` |
 /// | `exit` | the supervisor | `running` or `exited CODE`, and ` oom` when memory ran out |
 /// | `log/` | the task | its two streams |
-/// | `times/` | the daemon | the times when the streams grew |
+/// | `times/` | the daemon | the times when the streams grew, and when output was lost |
+/// | `STREAM.fifo`, `STREAM.relay` | the daemon | a container's way to its log, and the process
+/// that copies |
 /// | `work/` | the task | its working directory, unless it has another |
 ///
 /// @param path the directory; its name is the task's id

@@ -8,17 +8,21 @@
 exec 3<&0 4<>"$2" 5>>"$1"
 # Only the end of the input ends the copy, also while the machine shuts down.
 trap '' HUP INT TERM
+notice='skein: output is missing here: the node could not write this log, probably because its disk was full'
 mark_gap() {
+  # A full disk may take the short notice and then refuse the output again.
+  [ "$(tail -c $((${#notice} + 1)) "$1")" != "$notice" ] || return 0
   [ -z "$(tail -c 1 "$1")" ] || echo || return
-  echo 'skein: output is missing here: the node could not write this log, probably because its disk was full'
+  echo "$notice"
 }
 {
   until cat; do
     true >"$3"
-    until mark_gap "$1"; do
-      timeout --foreground -s KILL 1 cat >/dev/null && break 2
+    until timeout --foreground -s KILL 1 cat >/dev/null; do
+      mark_gap "$1" && break
     done
-    # A full disk may have refused even an empty file.
+    # Also when the input ended meanwhile. A full disk may have refused even an empty file.
+    mark_gap "$1"
     true >"$3"
   done
   printf ended >&4

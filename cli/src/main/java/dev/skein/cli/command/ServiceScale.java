@@ -32,9 +32,7 @@ final class ServiceScale {
     Map<String, Long> wanted = new LinkedHashMap<>();
     for (String text : arguments.positional()) {
       parse(text, wanted);
-      arguments.warnOfSign(text.substring(text.lastIndexOf('=') + 1));
     }
-    arguments.printWarnings(context);
     try (EngineClient client = context.client()) {
       List<String> scaled = new ArrayList<>();
       int code =
@@ -72,6 +70,11 @@ final class ServiceScale {
     int equals = text.lastIndexOf('=');
     if (equals <= 0) {
       throw new UsageException("invalid scale specifier '" + text + "': want SERVICE=REPLICAS");
+    }
+    if (text.startsWith("+", equals + 1)) {
+      // A user who means "one more" would lose all other replicas.
+      throw new UsageException(
+          "invalid replicas value in '" + text + "': give the new total, without a sign");
     }
     try {
       wanted.put(text.substring(0, equals), Flag.readUnsigned(text.substring(equals + 1)));

@@ -82,7 +82,6 @@ class WarningsTest {
           service update -d --rollback --env-add Q=1 web | --env-add has no effect | rollback=previous
           service update -d --rollback web -- ls | a new command has no effect | rollback=previous
           swarm rebalance --stop --max-moves 2 | --max-moves has no effect with --stop | /stop
-          service scale -d web=+1 | +1 means 1, not 1 more | /services/s1/update
           service update -d --replicas +1 web | +1 means 1, not 1 more | /services/s1/update
           swarm update --auto-rebalance false | read as --auto-rebalance=false | /swarm/update
           """)
@@ -91,6 +90,12 @@ class WarningsTest {
     assertThat(result.code()).as(result.err()).isZero();
     assertThat(result.err()).startsWith("Warning: ").contains(warning).hasLineCount(1);
     assertThat(skein.requestLines().getLast()).startsWith("POST").contains(request);
+  }
+
+  @Test
+  void scaleRefusesACountThatLooksRelative() {
+    assertThat(skein.run(words("service scale -d web=+1")).err()).contains("give the new total");
+    assertThat(skein.requestLines()).isEmpty();
   }
 
   @Test

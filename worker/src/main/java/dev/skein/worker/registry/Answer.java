@@ -54,6 +54,19 @@ record Answer(URI from, Cancellable request, ClassicHttpResponse response)
     var entity = response.getEntity();
     return new FilterInputStream(
         entity == null ? InputStream.nullInputStream() : entity.getContent()) {
+      private long left = entity == null ? -1 : entity.getContentLength();
+
+      @Override
+      public int read(byte[] bytes, int offset, int length) throws IOException {
+        var count = in.read(bytes, offset, length);
+        left -= Math.max(0, count);
+        // The library frees the connection only for a reader that has seen the end.
+        if (count > 0 && left == 0) {
+          var _ = in.read();
+        }
+        return count;
+      }
+
       @Override
       public void close() {
         Answer.this.close();

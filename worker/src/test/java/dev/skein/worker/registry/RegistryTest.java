@@ -7,10 +7,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +20,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArraySet;
 import org.apache.hc.client5.http.impl.InMemoryDnsResolver;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -249,5 +252,34 @@ class RegistryTest {
         var answer = transport.send("GET", api, Map.of(), "")) {
       assertThat(answer.status()).isEqualTo(200);
     }
+  }
+
+  @Test
+  void aWholeLayerLeavesItsConnectionToTheNextAndAnAbandonedOneIsNotAwaited() throws IOException {
+    var ports = new CopyOnWriteArraySet<Integer>();
+    var layers = HttpServer.create(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), 0);
+    layers.createContext(
+        "/",
+        exchange -> {
+          ports.add(exchange.getRemoteAddress().getPort());
+          var whole = exchange.getRequestURI().getPath().endsWith("whole");
+          exchange.sendResponseHeaders(200, whole ? 3 : Long.MAX_VALUE);
+          exchange.getResponseBody().write(new byte[3]);
+          exchange.getResponseBody().flush();
+          if (whole) {
+            exchange.close();
+          }
+        });
+    layers.start();
+    try (var registry = open("127.0.0.1:" + layers.getAddress().getPort())) {
+      for (var digest : List.of("sha256:whole", "sha256:endless")) {
+        try (var layer = registry.layer(digest, 0)) {
+          assertThat(layer.readNBytes(3)).hasSize(3);
+        }
+      }
+    } finally {
+      layers.stop(0);
+    }
+    assertThat(ports).hasSize(1);
   }
 }

@@ -115,6 +115,9 @@ final class HostClient implements AutoCloseable {
 
   private String bearer(Answer refusal, Map<String, String> challenge, RegistryAuth login)
       throws IOException {
+    if (!login.getRegistryToken().isEmpty()) {
+      return TokenService.bearer(login.getRegistryToken());
+    }
     var scope = challenge.getOrDefault("scope", "repository:" + image.repository() + ":pull");
     return new TokenService(
             transport,

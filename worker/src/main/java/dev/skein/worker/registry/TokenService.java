@@ -23,7 +23,11 @@ record TokenService(
 
   /// The `Authorization` header with a token for the login; "" if the login is refused.
   String authorization(RegistryAuth login) throws IOException {
-    var token = login.getRegistryToken().isEmpty() ? token(ask(login)) : login.getRegistryToken();
+    return bearer(token(ask(login)));
+  }
+
+  /// The `Authorization` header with a token; "" if it is malformed.
+  static String bearer(String token) {
     return token.matches("\\p{Graph}+") ? "Bearer " + token : "";
   }
 

@@ -181,6 +181,14 @@ class RegistryTest {
   }
 
   @Test
+  void aLoginThatIsATokenNeedsNoTokenService() throws IOException {
+    server.willAnswer(answer(401, "WWW-Authenticate: Bearer"), FOUND);
+
+    assertThat(digest(RegistryAuth.newBuilder().setRegistryToken("own").build())).isEqualTo(DIGEST);
+    assertThat(server.requests.getLast()).contains("Authorization: Bearer own");
+  }
+
+  @Test
   void aPasswordFollowsRedirectsOnlyWithinTheTokenService() throws IOException {
     server.willAnswer(answer(401, bearer), FOUND);
     tokens.willAnswer(

@@ -97,6 +97,17 @@ class TlsTest {
   }
 
   @Test
+  void aClientThatSendsNoMoreIsAnswered() throws Exception {
+    try (var socket = ours.clientContext(ours.issue("client")).getSocketFactory().createSocket()) {
+      socket.connect(address);
+      var client = HttpClientSocket.of(socket);
+      client.sendRequest("GET", "/nodes", "");
+      socket.shutdownOutput();
+      assertThat(client.read().body()).contains(FakeNode.ID);
+    }
+  }
+
+  @Test
   void aClientOfTheRightAuthorityIsAnswered() throws Exception {
     assertThat(nodes(ours.issue("client")).json().getAsJsonArray()).hasSize(1);
   }

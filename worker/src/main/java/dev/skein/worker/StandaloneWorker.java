@@ -26,7 +26,6 @@ import java.util.List;
 /// without agent and mesh. Each takes over what the other has left in the same directory, as after
 /// a restart. Thread-safe.
 public final class StandaloneWorker implements AutoCloseable {
-  private static final String JOURNAL = "journal";
   private static final String ONE_OFFS = "one-off";
 
   private final Runtimes runtimes;
@@ -80,12 +79,12 @@ public final class StandaloneWorker implements AutoCloseable {
 
   /// Whether a worker's directory holds what a member knows of its swarm.
   public static boolean hasMembership(Path directory) {
-    return Files.exists(directory.resolve(JOURNAL));
+    return Files.exists(directory.resolve(WorkerNode.JOURNAL));
   }
 
   /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
   public static void forgetMembership(Path directory) throws IOException {
-    FileTree.delete(directory.resolve(JOURNAL));
+    FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }
 
   /// The way to this node's own services.

@@ -5,6 +5,7 @@ import dev.skein.api.ApiLimits;
 import dev.skein.api.ApiServer;
 import dev.skein.api.LocalNode;
 import dev.skein.node.monitor.FileAuditLog;
+import dev.skein.proto.v1.NodeRecord;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.worker.UnattendedTasks;
 import java.io.IOException;
@@ -78,7 +79,7 @@ public final class Daemon implements AutoCloseable {
     LOG.info("the machine is shutting down: stopping the tasks of this node");
     var member = node.member();
     var worker = member == null ? null : member.worker();
-    // A locked manager has no worker, but may have tasks.
+    // A locked manager may have tasks, and a node outside a swarm one-off containers.
     if (worker == null ? stopUnattended() : worker.shutDown()) {
       LOG.info("all tasks of this node have ended");
     } else {
@@ -88,8 +89,12 @@ public final class Daemon implements AutoCloseable {
 
   private boolean stopUnattended() throws IOException {
     var record = files.readRecord();
-    return record.isEmpty()
-        || UnattendedTasks.stop(files.worker(), record.get().getNodeId(), SystemClock.STEADY);
+    if (record.isEmpty()) {
+      // The worker of a node outside a swarm would restart containers that end.
+      node.close();
+    }
+    var id = files.keptDaemonId().or(() -> record.map(NodeRecord::getNodeId));
+    return id.isEmpty() || UnattendedTasks.stop(files.worker(), id.get(), SystemClock.STEADY);
   }
 
   /// Stops serving. Tasks keep running; the next daemon takes them over.

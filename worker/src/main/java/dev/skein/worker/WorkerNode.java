@@ -96,7 +96,11 @@ public final class WorkerNode implements AutoCloseable {
     networks =
         new NodeNetworks(
             Underlay.of(
-                config.nodeId(), config.address(), config.dataAddress(), config.everyAddress()),
+                    config.daemonId(),
+                    config.address(),
+                    config.dataAddress(),
+                    config.everyAddress())
+                .withNodeId(config.nodeId()),
             System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
             new HostTaskNetwork(
                 config.address(), config.everyAddress(), config.random(), driver::isPublished),
@@ -369,7 +373,10 @@ public final class WorkerNode implements AutoCloseable {
     if (present == null) {
       return false;
     }
-    return present.shutDown();
+    var oneOffs = Thread.ofVirtual().name("one-off-stop").start(engine::stopAll);
+    var ended = present.shutDown();
+    oneOffs.join();
+    return ended;
   }
 
   /// Ends the session in order and stops the mesh. Tasks keep running.
@@ -377,6 +384,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     closed = true;
     local.close();
+    engine.close();
     LockSupport.unpark(watcher);
     LockSupport.unpark(meter);
     LockSupport.unpark(imageCollector);

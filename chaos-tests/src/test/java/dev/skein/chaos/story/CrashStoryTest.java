@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
+import dev.skein.chaos.cluster.HttpLoad;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
@@ -47,6 +48,9 @@ final class CrashStoryTest {
   private static final Duration WRITE_GAP_MAX = Duration.ofSeconds(40);
 
   private static final String SERVICE = "crash-idle";
+
+  /// At this cluster's own loopback addresses.
+  private static final int WEB_PORT = 8096;
 
   private final TestNode m1 = CLUSTER.node("m1");
   private final List<TestNode> managers = List.of(m1, CLUSTER.node("m2"), CLUSTER.node("m3"));
@@ -296,6 +300,38 @@ final class CrashStoryTest {
 
   @Test
   @Order(8)
+  void theLeadersMachineShutsDownAndNoRequestIsLost() throws Exception {
+    var leader = CLUSTER.leader();
+    var id = leader.id();
+    var others = managers.stream().filter(manager -> manager != leader).toList();
+    var other = others.getFirst();
+    other
+        .cli()
+        .ok(
+            words(
+                """
+                service create --name web --mode global --constraint node.role==manager
+                  --publish ? --process -- skein whoami
+                """,
+                WEB_PORT + ":80"));
+    try (var load = HttpLoad.start(4, others, WEB_PORT, "/")) {
+      load.awaitMore(50, SOON);
+      var before = load.failures();
+      leader.shutDownMachine();
+      load.awaitMore(50, SOON);
+      assertThat(load.failures()).isEqualTo(before);
+    }
+    assertThat(leader.taskProcesses()).isEmpty();
+    assertThat(Tasks.awaitRunning(other, SERVICE, 10)).noneMatch(task -> task.node().equals(id));
+
+    leader.start();
+    CLUSTER.awaitReady(5, 3);
+    Tasks.awaitRunning(other, "web", 3);
+    other.cli().ok("service", "rm", "web");
+  }
+
+  @Test
+  @Order(9)
   void withoutAQuorumCommandsFailInTimeAndReadsAreNotAnsweredStale() throws Exception {
     requireEachTaskRunsOnce(10);
     CLUSTER.node("m2").kill();
@@ -314,7 +350,7 @@ final class CrashStoryTest {
   }
 
   @Test
-  @Order(9)
+  @Order(10)
   void aLostQuorumIsGivenUpByForceAndTheStateIsKept() throws Exception {
     var said = m1.cli().ok("swarm", "init", "--force-new-cluster");
     assertThat(said).contains("Swarm initialized");

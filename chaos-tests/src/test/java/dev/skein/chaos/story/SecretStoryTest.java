@@ -233,17 +233,26 @@ final class SecretStoryTest {
             mount,
             CLUSTER.image(),
             script));
-    for (var name : List.of("work", "box")) {
+    docker.ok(
+        Cli.words(
+            "run -d --restart unless-stopped --stop-timeout 60"
+                + how
+                + "--network host --mount ? ? sh -c ? /said/alone",
+            "alone",
+            mount,
+            CLUSTER.image(),
+            script));
+    var names = List.of("work", "box", "alone");
+    for (var name : names) {
       Await.soon(name + " runs", () -> assertThat(said.resolve(name)).hasContent("started"));
     }
 
     node.shutDownMachine();
     assertThat(node.logTail()).contains("all tasks of this node have ended");
-    assertThat(Files.readAllLines(said.resolve("work"))).containsExactly("started", "stopped");
-    assertThat(Files.readAllLines(said.resolve("box"))).containsExactly("started", "stopped");
+    names.forEach(name -> assertThat(said.resolve(name)).hasContent("started\nstopped"));
 
     node.start();
-    for (var name : List.of("work", "box")) {
+    for (var name : names) {
       Await.soon(
           name + " runs again",
           () -> assertThat(said.resolve(name)).hasContent("started\nstopped\nstarted"));

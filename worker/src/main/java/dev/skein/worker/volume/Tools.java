@@ -1,5 +1,6 @@
 package dev.skein.worker.volume;
 
+import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -14,7 +15,7 @@ final class Tools {
   }
 
   static void run(String failure, ProcessBuilder program) throws IOException {
-    var process = program.redirectErrorStream(true).start();
+    var process = Priority.start(program.redirectErrorStream(true));
     try (var output = process.inputReader(StandardCharsets.UTF_8)) {
       var complaint = output.lines().reduce((first, _) -> first).orElse("no answer");
       if (process.onExit().join().exitValue() != 0) {

@@ -351,7 +351,7 @@ public final class ManagerNode implements AutoCloseable {
   }
 
   /// Transfers leadership to a reachable manager, which saves the cluster an election.
-  private void handOver() {
+  public void handOver() {
     raft.peers().stream()
         .filter(peer -> !peer.leader() && Boolean.TRUE.equals(peer.reachable()))
         .findFirst()

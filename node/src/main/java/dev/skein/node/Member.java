@@ -68,6 +68,7 @@ final class Member implements AutoCloseable {
   private final CertificateRenewer renewer;
   private final LocalManager manager;
   private final LocalWorkers workers;
+  private final AddressWatch addresses;
   private volatile @Nullable WorkerNode worker;
   private volatile @Nullable Node lastSeen;
 
@@ -82,6 +83,7 @@ final class Member implements AutoCloseable {
     this.record = new CurrentRecord(files, record);
     this.owner = owner;
     this.workers = workers;
+    addresses = new AddressWatch(this.record);
     identityStore = files.identityStore();
     tls = new NodeTls(identity, SystemClock.WALL);
     channels = new ManagerChannels(tls.channelCredentials());
@@ -144,6 +146,11 @@ final class Member implements AutoCloseable {
     return running == null ? null : running.local();
   }
 
+  /// What is wrong with this node's address or certificate; null if nothing is.
+  @Nullable String trouble() {
+    return addresses.problem().isEmpty() ? certificateTrouble() : addresses.problem();
+  }
+
   /// Why this node's certificate is invalid; null if it is valid.
   @Nullable String certificateTrouble() {
     var objection = tls.identity().objection(SystemClock.WALL.instant());
@@ -156,7 +163,16 @@ final class Member implements AutoCloseable {
     var started = workers.create(record(), channels::now, new Session());
     worker = started;
     reportRoots();
+    var _ = checkAddresses();
     started.start();
+  }
+
+  /// See [AddressWatch#look].
+  @Nullable NodeRecord checkAddresses() {
+    var running = worker;
+    var here = manager.running();
+    var leader = here != null && here.raft().isLeader() ? here : null;
+    return running == null ? null : addresses.look(running, leader);
   }
 
   /// Starts or stops the manager to match the certificate's role.

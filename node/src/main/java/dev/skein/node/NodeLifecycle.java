@@ -93,6 +93,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     this.die = die;
     standalone = new Standalone(files, workers, random);
     monitor = new NodeMonitor(this, audit, options, version);
+    Thread.ofVirtual().name("address-watch").start(this::watchAddresses);
   }
 
   NodeMonitor monitor() {
@@ -122,7 +123,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
         activate(restored(record));
         thread.execute(this::follow);
       }
-    } catch (BindException | NewerStateException e) {
+    } catch (BindException e) {
+      throw record == null ? e : AddressWatch.explained(e, record);
+    } catch (NewerStateException e) {
       throw e;
     } catch (IOException e) {
       throw DamagedNode.explained(e, files, record);
@@ -183,7 +186,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     var info = LocalNodeInfo.newBuilder().setLocalNodeState(state).setError(error);
     var present = member;
     if (present != null) {
-      var trouble = present.certificateTrouble();
+      var trouble = present.trouble();
       if (trouble != null) {
         info.setError(trouble);
       }
@@ -427,6 +430,42 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
             LOG.debug("closing", e);
           }
         });
+  }
+
+  // ---- addresses
+
+  private void watchAddresses() {
+    try {
+      while (!thread.awaitTermination(AddressWatch.PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
+        thread.submit(this::followAddress).get();
+      }
+    } catch (InterruptedException | RejectedExecutionException e) {
+      LOG.debug("closing", e);
+    } catch (ExecutionException e) {
+      if (!thread.isShutdown()) {
+        // The next daemon tries again.
+        LOG.error("this daemon ends, as it could not move to its new address", e.getCause());
+        die.run();
+      }
+    }
+  }
+
+  private String followAddress() throws Exception {
+    var present = member;
+    var moved = present == null ? null : present.checkAddresses();
+    if (present == null || moved == null) {
+      return "";
+    }
+    if (moved.getRaftId().isEmpty()
+        || moved.getAdvertiseHost().equals(present.record().getAdvertiseHost())) {
+      deactivate();
+      files.writeRecord(moved);
+      resume();
+    } else {
+      activate(foundAgain(AddressWatch.request(moved)));
+    }
+    LOG.info("this node has moved to {}", String.join(" and ", AddressCheck.addresses(moved)));
+    return "";
   }
 
   private final class Events implements Member.Owner {

@@ -147,6 +147,9 @@ public final class HostTaskNetwork implements TaskNetwork {
             port.getProtocol(),
             everyAddress ? new InetSocketAddress(number) : new InetSocketAddress(address, number));
     if (reason != null) {
+      if (!everyAddress) {
+        requireAddress();
+      }
       throw new NetworkRejection(
           "task "
               + taskId
@@ -160,6 +163,7 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   private int free(Protocol protocol, Set<Integer> taken) throws NetworkRejection {
+    requireAddress();
     var count = LAST_PORT - FIRST_PORT + 1;
     var start = random.nextInt(count);
     for (var i = 0; i < count; i++) {
@@ -170,6 +174,16 @@ public final class HostTaskNetwork implements TaskNetwork {
     }
     throw new NetworkRejection(
         "no port between " + FIRST_PORT + " and " + LAST_PORT + " is free on this node");
+  }
+
+  /// Every port looks taken at an address that the machine does not have.
+  private void requireAddress() throws NetworkRejection {
+    var reason = refusal(Protocol.PROTOCOL_UDP, new InetSocketAddress(address, 0));
+    if (reason != null) {
+      throw new NetworkRejection(
+          "tasks cannot listen on this node's advertised address %s: %s; one of the machine's interfaces must have it"
+              .formatted(address.getHostAddress(), reason));
+    }
   }
 
   private static String name(PortConfig port, int number) {

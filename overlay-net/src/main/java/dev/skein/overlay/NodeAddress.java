@@ -9,7 +9,9 @@ import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -115,6 +117,13 @@ public final class NodeAddress {
       candidate.addresses().forEach(a -> found.add(text(a) + " (" + candidate.name() + ")"));
     }
     return found.isEmpty() ? "no address that is up" : String.join(", ", found);
+  }
+
+  /// The addresses of the interfaces that are up, by the interface's name.
+  public Map<String, List<InetAddress>> byInterface() {
+    var found = new TreeMap<String, List<InetAddress>>();
+    interfaces.get().forEach(each -> found.put(each.name(), each.addresses()));
+    return found;
   }
 
   private static List<InetAddress> preferred(Interface candidate) {

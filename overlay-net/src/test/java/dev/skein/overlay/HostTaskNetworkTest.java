@@ -198,4 +198,15 @@ class HostTaskNetworkTest {
     var web = ingress(80, Protocol.PROTOCOL_TCP);
     assertThat(network.attach("a", List.of(web, web)).ports()).hasSize(1);
   }
+
+  @Test
+  void anAddressThatTheMachineLacksIsNotMistakenForTakenPorts() {
+    var moved =
+        new HostTaskNetwork(InetAddress.ofLiteral("192.0.2.77"), false, new Random(1), _ -> false);
+    for (var port :
+        List.of(ingress(80, Protocol.PROTOCOL_TCP), host(80, Protocol.PROTOCOL_TCP, 8080))) {
+      assertThatThrownBy(() -> moved.attach("t1", List.of(port)))
+          .hasMessageContaining("cannot listen on this node's advertised address 192.0.2.77");
+    }
+  }
 }

@@ -46,6 +46,7 @@ public final class NodeDescriber {
   private final List<GenericResource> genericResources;
   private final Collection<TaskRuntime> runtimes;
   private volatile String trustRoot = "";
+  private volatile String refusal = "";
 
   /// @param version this program's version
   /// @param hostname the user's choice, or "" for the machine's name
@@ -62,6 +63,13 @@ public final class NodeDescriber {
     this.labels = Map.copyOf(labels);
     this.genericResources = List.copyOf(genericResources);
     this.runtimes = runtimes;
+  }
+
+  /// Shows every runtime as unavailable, which managers of all releases respect.
+  ///
+  /// @param reason empty to end that
+  void refuseTasks(String reason) {
+    refusal = reason;
   }
 
   void trusts(String roots) {
@@ -86,11 +94,12 @@ public final class NodeDescriber {
         Math.min(most, maxTasks(processIds(), described.getResources().getMemoryBytes())));
     for (var runtime : runtimes) {
       var description = runtime.describe();
+      var missing = description.missing().isEmpty() ? refusal : description.missing();
       described.addCapabilities(
           Capability.newBuilder()
               .setName(runtime.name())
-              .setAvailable(description.missing().isEmpty())
-              .setReason(description.missing()));
+              .setAvailable(missing.isEmpty())
+              .setReason(missing));
       for (var feature : description.features()) {
         described.addCapabilities(
             Capability.newBuilder()

@@ -280,6 +280,18 @@ public final class WorkerNode implements AutoCloseable {
     var _ = agent.thenAccept(_ -> describeAnew());
   }
 
+  /// Tells the managers to place no tasks here, and why; an empty reason ends that.
+  public void refuseTasks(String reason) {
+    describer.refuseTasks(reason);
+    var _ = agent.thenAccept(_ -> describeAnew());
+  }
+
+  /// See [Agent#stopAddressedTasks]; false until the tasks are taken over.
+  public boolean stopAddressedTasks() {
+    var present = present();
+    return present != null && present.stopAddressedTasks();
+  }
+
   /// This node's description for the managers.
   public NodeDescription description() {
     var description = describer.describe().toBuilder().addAllFormerNodeIds(formerNodeIds);

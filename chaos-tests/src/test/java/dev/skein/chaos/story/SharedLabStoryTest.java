@@ -45,8 +45,12 @@ final class SharedLabStoryTest {
   @Order(2)
   final class Deadman extends DeadmanStory {}
 
-  /// Last, because it ends without a quorum.
   @Nested
   @Order(3)
+  final class Address extends AddressStory {}
+
+  /// Last, because it ends without a quorum.
+  @Nested
+  @Order(4)
   final class Doctor extends DoctorStory {}
 }

@@ -137,7 +137,7 @@ final class MachineChecks {
   }
 
   /// Judges the worker's capabilities; without a worker, those that one would have.
-  static List<Finding> capabilities(@Nullable WorkerNode worker) {
+  static List<Finding> capabilities(@Nullable WorkerNode worker, String error) {
     if (worker == null) {
       var any = InetAddress.ofLiteral("0.0.0.0");
       var kernel =
@@ -153,6 +153,8 @@ final class MachineChecks {
             .anyMatch(
                 task -> !task.assignment().getSpec().getRuntime().equals(Defaults.PROCESS_RUNTIME));
     return worker.description().getCapabilitiesList().stream()
+        // A lost address makes the runtimes unavailable, and is reported once, as the node's error.
+        .filter(each -> error.isEmpty() || !each.getReason().equals(error))
         .map(each -> capability(each, hasContainers))
         .toList();
   }

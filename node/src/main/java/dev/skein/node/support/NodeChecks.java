@@ -75,7 +75,7 @@ final class NodeChecks {
     checks.put("disk space", () -> List.of(MachineChecks.space(dataRoot)));
     checks.put("disk fsync", () -> List.of(MachineChecks.fsync(dataRoot, nanoTime)));
     checks.put("open files", () -> List.of(MachineChecks.openFiles()));
-    checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker));
+    checks.put("kernel and containerd", () -> MachineChecks.capabilities(worker, info.getError()));
     if (worker != null) {
       checks.put("agent", () -> monitor.liveness().stream().map(NodeChecks::finding).toList());
       checks.put(

@@ -75,6 +75,7 @@ public final class Agent implements AutoCloseable {
   private final Thread loop;
   private final Thread heart;
   private final CompletableFuture<Void> quiet = new CompletableFuture<>();
+  private final CompletableFuture<Void> recovered = new CompletableFuture<>();
   private final CompletableFuture<Void> idle = new CompletableFuture<>();
   private NodeDescription description;
   private Instant connectAt;
@@ -154,6 +155,7 @@ public final class Agent implements AutoCloseable {
         () -> {
           perform(effects);
           runner.watchAdopted();
+          recovered.complete(null);
         });
   }
 
@@ -226,6 +228,9 @@ public final class Agent implements AutoCloseable {
   /// @return false if tasks have outlived their grace period and SIGKILL
   public boolean shutDown() throws InterruptedException {
     stop(new AgentEvent.ShutDown());
+    if (!await(recovered, STOP_MARGIN)) {
+      return false;
+    }
     var grace =
         tasks.values().stream()
             .map(WorkerTask::stopGrace)
@@ -238,6 +243,21 @@ public final class Agent implements AutoCloseable {
       LOG.info("the managers have not confirmed that the tasks have ended");
     }
     return true;
+  }
+
+  /// Begins to stop the tasks that others reach through the node's address. The managers replace
+  /// them.
+  ///
+  /// @return whether none is left
+  public boolean stopAddressedTasks() {
+    if (!recovered.isDone()) {
+      return false;
+    }
+    var any = tasks.values().stream().anyMatch(WorkerTask::needsAddress);
+    if (any) {
+      post(new AgentEvent.AddressLost());
+    }
+    return !any;
   }
 
   private void stop(AgentEvent how) {

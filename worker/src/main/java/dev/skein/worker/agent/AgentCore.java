@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Makes all decisions of a worker's agent: turns `(events, now)` into effects. It has no thread or
@@ -182,8 +183,9 @@ public final class AgentCore {
       case AgentEvent.Described(var description) -> unsent = description;
       case AgentEvent.StopAll() -> {
         leave(Leaving.getDefaultInstance());
-        stopAll(now);
+        stopNow(_ -> true, now);
       }
+      case AgentEvent.AddressLost() -> stopNow(WorkerTask::needsAddress, now);
       case AgentEvent.ShutDown() -> {
         leave(Leaving.newBuilder().setShutdown(true).build());
         drainedAt = now.plus(SHUTDOWN_DRAIN);
@@ -195,7 +197,8 @@ public final class AgentCore {
       }
       case AgentEvent.Tick() -> {
         if (drainedAt != null && !now.isBefore(drainedAt)) {
-          stopAll(now);
+          drainedAt = null;
+          stopNow(_ -> true, now);
         }
         for (var id : List.copyOf(timed)) {
           var task = tasks.get(id);
@@ -256,14 +259,15 @@ public final class AgentCore {
     sendLeaving();
   }
 
-  /// Signals every task without waiting for other nodes' meshes.
-  private void stopAll(Instant now) {
-    drainedAt = null;
-    for (var task : List.copyOf(tasks.values())) {
+  /// Signals tasks without waiting for other nodes' meshes.
+  private void stopNow(Predicate<WorkerTask> which, Instant now) {
+    var ids = new HashSet<String>();
+    for (var task : tasks.values().stream().filter(which).toList()) {
+      ids.add(task.id());
       stop(task, now);
       ofTask(task.id(), new TaskEvent.Drained(), now);
     }
-    meshChanged |= mesh.drain(tasks.keySet());
+    meshChanged |= mesh.drain(ids);
   }
 
   private void sendLeaving() {

@@ -37,6 +37,9 @@ public sealed interface AgentEvent {
   /// The machine shuts down: have the managers withdraw every task, and stop those that they don't.
   record ShutDown() implements AgentEvent {}
 
+  /// The node has lost its address: stop the tasks that others reach through it.
+  record AddressLost() implements AgentEvent {}
+
   /// Time has passed.
   record Tick() implements AgentEvent {}
 }

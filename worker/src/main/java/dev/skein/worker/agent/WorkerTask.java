@@ -110,6 +110,11 @@ public record WorkerTask(
             .anyMatch(port -> port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST);
   }
 
+  /// Whether the task may run, and has ports or overlay networks at the node's address.
+  boolean needsAddress() {
+    return !TaskStates.isTerminal(state()) && (isPublished() || assignment.getPortsCount() > 0);
+  }
+
   /// Whether the node can forget the task.
   public boolean isForgotten() {
     return gone && !held && TaskStates.isTerminal(state());

@@ -333,6 +333,28 @@ final class AgentCoreTest {
     assertThat(core.isQuiet()).isTrue();
   }
 
+  @Test
+  void aLostAddressStopsOnlyTheTasksThatOthersReachThroughIt() {
+    accepted("one");
+    var published = task("t1").toBuilder().clearPorts();
+    published.addPortsBuilder().setTargetPort(80);
+    assignments(
+        Assignments.Type.TYPE_COMPLETE,
+        0,
+        published.build(),
+        task("t2").toBuilder().clearPorts().build());
+    run("t1");
+    run("t2");
+    effects.clear();
+
+    on(new AgentEvent.AddressLost());
+    assertThat(effects)
+        .filteredOn(AgentEffect.Run.class::isInstance)
+        .map(AgentEffect.Run.class::cast)
+        .map(run -> run.task().id() + " " + run.effect())
+        .containsExactly("t1 STOP");
+  }
+
   private boolean signalled() {
     return effects.stream()
         .anyMatch(

@@ -67,6 +67,10 @@ final class LogStream {
           try {
             var parts = new SwarmLogs(control, logs);
             for (var part = parts.read(); part != null; part = parts.read()) {
+              if (parts.isInterrupted()) {
+                // The next leader is asked for all that is missing, and warns anew.
+                warnings.clear();
+              }
               var frames = lines.of(part);
               if (frames.length > 0) {
                 sink.write(frames);

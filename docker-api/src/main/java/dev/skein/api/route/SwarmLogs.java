@@ -49,6 +49,11 @@ final class SwarmLogs {
     }
   }
 
+  /// Whether the last part told of an interruption.
+  boolean isInterrupted() {
+    return interrupted;
+  }
+
   private void note(LogsResponse part) {
     interrupted = false;
     part.getStartsList().forEach(positions::add);

@@ -8,8 +8,10 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogOptions;
+import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.state.Kinds;
@@ -363,5 +365,25 @@ final class LogsTest {
         logs("s1", ObjectKind.OBJECT_KIND_SERVICE, resumed.setUnfinishedLines(true).build());
     lab.await("the unfinished line", () -> second.texts().contains("c"));
     assertThat(second.texts()).containsExactly("a", "b", "c");
+  }
+
+  @Test
+  void aResumedFollowerIsWarnedOfANodeOnlyOnceItIsDown() throws Exception {
+    worker("w1");
+    lab.node("w2", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
+    lab.service("s1", List.of("echo", "here"));
+    lab.task("t1", "s1", "w1");
+    lab.task("t2", "s1", "w2");
+    var resumed = FOLLOW.toBuilder().addPositions(LogPosition.newBuilder().setTaskId("t2"));
+    var client = logs("s1", ObjectKind.OBJECT_KIND_SERVICE, resumed.build());
+    lab.await("the other node's line", () -> client.texts().contains("here"));
+    assertThat(client.warnings.isEmpty() || lab.stateOf("w2") == NodeState.NODE_STATE_DOWN)
+        .isTrue();
+    var down = lab.nodeOf("w2").toBuilder();
+    down.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN);
+    lab.change(Change.newBuilder().setUpdate(Object.newBuilder().setNode(down)));
+    lab.await("the warning", () -> !client.warnings.isEmpty());
+    assertThat(client.warnings)
+        .contains("node w2 is not connected: the logs of 1 task are missing");
   }
 }

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.LogUnsubscription;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
@@ -341,6 +342,15 @@ public final class LogBroker implements DispatchListener {
               && after != null
               && hasLogs(after)) {
             appeared.computeIfAbsent(after.getServiceId(), id -> new ArrayList<>()).add(after);
+          } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
+              && before != null
+              && after != null
+              && Lineage.isDown(after)
+              && !Lineage.isDown(before)) {
+            // A resumed call has waited for this node without a warning.
+            for (var task : commit.after().tasksOfNode(after.getId())) {
+              appeared.computeIfAbsent(task.getServiceId(), id -> new ArrayList<>()).add(task);
+            }
           }
         }
       }

@@ -158,7 +158,7 @@ final class Containerd implements AutoCloseable {
     try {
       run(method, request);
     } catch (ContainerdException e) {
-      if (!e.isNotFound()) {
+      if (!e.isGone()) {
         throw e;
       }
     }

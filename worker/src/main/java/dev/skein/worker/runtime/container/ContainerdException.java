@@ -52,6 +52,12 @@ final class ContainerdException extends IOException {
     return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;
   }
 
+  /// Whether what the call was about does not exist, or its shim ended during the call. A shim ends
+  /// when its container is removed, and containerd has no code of its own for that.
+  boolean isGone() {
+    return isNotFound() || String.valueOf(getMessage()).contains("ttrpc: closed");
+  }
+
   /// Whether what the call was about does not exist.
   boolean isNotFound() {
     return code == Status.Code.NOT_FOUND;

@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
 public final class EvictPlanner implements Planner {
   private final Successors successors;
 
-  // Slots left in place by their service's budget, by service. They are examined again when any
+  // Slots left in place by their service's budget or order, by service. They are examined again
+  // when any
   // task of the service changes. An index: it is derived from the state.
   private final Map<String, Set<Slot>> held = new HashMap<>();
 
@@ -123,6 +124,9 @@ public final class EvictPlanner implements Planner {
         }
         if (task.getId().equals(filling.getLast().getId())) {
           evict(task, slot, lineage, service, deadline(node, service));
+        } else if (isNoLongerStartFirst(task, filling.getLast(), service)
+            && budget(service).takeDown(slot)) {
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         } else {
           evictPredecessor(task, slot, deadline(node, service));
         }
@@ -157,10 +161,20 @@ public final class EvictPlanner implements Planner {
           .plus(Defaults.DRAIN_DEADLINE);
     }
 
+    /// Whether a move off the node waits for room, and the order has become stop-first meanwhile.
+    /// Updates have their own planner, and rearrangements are always start-first.
+    private boolean isNoLongerStartFirst(Task task, Task successor, ServiceRevisions service) {
+      return !isStartFirst(service)
+          && successor.getNodeId().isEmpty()
+          && successor.getSpecVersion() == task.getSpecVersion()
+          && successor.getMovedFrom().isEmpty();
+    }
+
     /// A task that already has a successor goes when that runs, or at the deadline. A global
     /// service's goes at once, because its successor has to leave the same node.
     private void evictPredecessor(Task task, Slot slot, Instant deadline) {
       if (now.isBefore(deadline) && !slot.isOfGlobalService()) {
+        hold(slot);
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
       } else {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);

@@ -237,4 +237,15 @@ class EvictPlannerTest {
     world.passWorking(Duration.ofMinutes(1));
     assertThat(world.running("web")).hasSize(3).allMatch(EvictPlannerTest::isOnB);
   }
+
+  @Test
+  void stopFirstEndsAMoveThatWaitsForRoom() {
+    var spec = replicated("web", 1);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.nodes("a").create(spec).work();
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_DRAIN).work();
+    assertThat(world.running("web")).hasSize(1);
+    world.update("web", ServiceSpec.Builder::clearUpdateConfig).work();
+    assertThat(world.running("web")).isEmpty();
+  }
 }

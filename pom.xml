@@ -32,6 +32,7 @@
 
     <!-- Runtime libraries. -->
     <bouncycastle.version>1.82</bouncycastle.version>
+    <commons-compress.version>1.28.0</commons-compress.version>
     <conscrypt.version>2.9.0</conscrypt.version>
     <dnsjava.version>3.6.5</dnsjava.version>
     <grpc.version>1.83.0</grpc.version>
@@ -167,6 +168,11 @@
         <groupId>dnsjava</groupId>
         <artifactId>dnsjava</artifactId>
         <version>${dnsjava.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>${commons-compress.version}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.httpcomponents.client5</groupId>

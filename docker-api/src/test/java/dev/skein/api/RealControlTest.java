@@ -474,7 +474,8 @@ class RealControlTest {
     docker.ok("network create -d overlay front2".split(" "));
     assertThat(docker.fails("network create -d overlay front".split(" ")))
         .contains("already exists");
-    assertThat(docker.fails("network create plain".split(" "))).contains("use --driver overlay");
+    assertThat(docker.fails("network create -d macvlan plain".split(" ")))
+        .contains("use --driver overlay");
     assertThat(docker.fails("network rm host".split(" "))).contains("pre-defined");
     assertThat(docker.fails("network ls -f colour=red".split(" "))).contains("invalid filter");
 

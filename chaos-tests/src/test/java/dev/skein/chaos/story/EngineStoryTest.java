@@ -387,6 +387,26 @@ final class EngineStoryTest {
   }
 
   @Test
+  void filesAreCopiedIntoAndOutOfContainersInEveryState() throws Exception {
+    sh(
+        "mkdir -p gift/deep && head -c 5000000 /dev/urandom > gift/deep/big && ln -s /etc"
+            + " gift/link");
+    sh(
+        "docker create --name box -v /data $IMAGE sh -c 'echo made > /data/made; ls /gift"
+            + " /data/deep'");
+    sh("docker cp gift box:/ && docker cp gift/. box:/data");
+    assertThat(sh("docker start -a box")).contains("deep\nlink", "big");
+    assertThat(
+            sh("docker cp -q box:/data back && cmp gift/deep/big back/deep/big && cat back/made"))
+        .isEqualTo("made");
+    assertThat(sh("cat $(docker inspect -f '{{.LogPath}}' box)")).contains("big");
+    sh("docker cp gift " + WEB + ":/ && docker cp gift/deep/big " + WEB + ":/gift/link/");
+    assertThat(sh("docker exec " + WEB + " ls /etc")).contains("big");
+    assertThat(sh(1, "docker cp " + WEB + ":/nonesuch .")).contains("Could not find the file");
+    sh("docker rm -v box");
+  }
+
+  @Test
   void whatCannotBeHonouredIsRefused() throws Exception {
     for (var option :
         List.of(

@@ -31,6 +31,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,10 +57,16 @@ final class Exchange implements Runnable {
   private final Condition changed = lock.newCondition();
   private volatile boolean clientGone;
 
-  Exchange(Channel channel, HttpServer server, HttpRequest head, ByteString body) {
+  Exchange(
+      Channel channel,
+      HttpServer server,
+      HttpRequest head,
+      ByteString body,
+      @Nullable Upload upload) {
     this.channel = channel;
     this.server = server;
-    this.context = Client.context(channel).withCancellation();
+    var client = Client.context(channel);
+    this.context = upload == null ? client.withCancellation() : upload.within(client);
     this.uri = head.uri();
     this.method = head.method();
     this.version = head.protocolVersion();
@@ -165,6 +172,7 @@ final class Exchange implements Runnable {
   private void sendStream(Response.Stream stream) {
     var chunked = version.equals(HttpVersion.HTTP_1_1);
     var head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
+    stream.headers().forEach((name, value) -> head.headers().set(name, value));
     head.headers().set(CONTENT_TYPE, stream.contentType());
     if (chunked) {
       head.headers().set(TRANSFER_ENCODING, "chunked");

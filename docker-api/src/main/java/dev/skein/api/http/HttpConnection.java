@@ -66,6 +66,10 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   private long reservedBytes;
   private @Nullable HttpRequest head;
   private @Nullable Exchange exchange;
+
+  /// Set until the last part of its body has arrived, which may be after the answer.
+  private @Nullable Upload upload;
+
   private boolean refused;
   private boolean inputEnded;
 
@@ -77,7 +81,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     var part = (HttpObject) message;
-    if (exchange == null) {
+    if (exchange == null || upload != null) {
       receive(ctx, part);
       return;
     }
@@ -92,12 +96,20 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       if (refused) {
         return;
       }
+      if (upload != null && part instanceof HttpContent content) {
+        receiveUpload(upload, content);
+        return;
+      }
       if (part.decoderResult().isFailure()) {
         refuseMalformed(ctx, part.decoderResult().cause());
         return;
       }
       if (part instanceof HttpRequest request) {
         receiveHead(ctx, request);
+        if (!refused && Upload.isOne(request)) {
+          upload = new Upload(ctx.channel(), server.limits().idleTimeout());
+          answer(ctx, request);
+        }
       }
       if (part instanceof HttpContent content && !refused) {
         receiveContent(ctx, content);
@@ -122,7 +134,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
               + String.join(", ", request.headers().getAll(TRANSFER_ENCODING)));
     } else if (request.headers().getAll(HOST).size() > 1) {
       refuse(ctx, HttpResponseStatus.BAD_REQUEST, "more than one Host header");
-    } else if (HttpUtil.getContentLength(request, 0L) > server.limits().maxBodyBytes()) {
+    } else if (HttpUtil.getContentLength(request, 0L) > server.limits().maxBodyBytes()
+        && !Upload.isOne(request)) {
       refuseTooLarge(ctx);
     } else if (HttpUtil.is100ContinueExpected(request)) {
       var _ =
@@ -175,11 +188,26 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
+  private void receiveUpload(Upload open, HttpContent content) {
+    open.add(content.content());
+    if (content instanceof LastHttpContent) {
+      endUpload(content.decoderResult().isSuccess());
+    }
+  }
+
+  private void endUpload(boolean whole) {
+    if (upload != null) {
+      upload.end(whole);
+      upload = null;
+    }
+  }
+
   private void answer(ChannelHandlerContext ctx, HttpRequest request) {
     deadline.requestReceived();
     head = null;
     var answering =
-        new Exchange(ctx.channel(), server, request, ByteString.copyFrom(body.toByteArray()));
+        new Exchange(
+            ctx.channel(), server, request, ByteString.copyFrom(body.toByteArray()), upload);
     body.reset();
     exchange = answering;
     Thread.ofVirtual()
@@ -195,6 +223,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       answered(ctx);
     } else if (event instanceof ChannelInputShutdownEvent) {
       inputEnded = true;
+      endUpload(false);
       awaitDeparture(ctx);
     } else if (event == RequestDeadline.Expired.IDLE) {
       var _ = ctx.close();
@@ -233,9 +262,15 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     releaseBody();
     for (var part = backlog.poll(); part != null; part = backlog.poll()) {
       receive(ctx, part);
-      if (exchange != null) {
+      if (exchange != null && upload == null) {
         return;
       }
+    }
+    if (inputEnded) {
+      endUpload(false);
+    }
+    if (exchange != null) {
+      return;
     }
     if (inputEnded) {
       var _ = ctx.close();
@@ -258,6 +293,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     if (exchange != null) {
       exchange.clientGone();
     }
+    endUpload(false);
     releaseBody();
     backlog.forEach(ReferenceCountUtil::release);
     backlog.clear();

@@ -25,7 +25,11 @@ public sealed interface Response {
   record Text(int status, String body, Map<String, String> headers) implements Response {}
 
   /// A body of unknown length. The headers are sent at once, before the first byte.
-  record Stream(String contentType, Body body) implements Response {}
+  record Stream(String contentType, Map<String, String> headers, Body body) implements Response {
+    public Stream(String contentType, Body body) {
+      this(contentType, Map.of(), body);
+    }
+  }
 
   /// Takes the connection over for bytes in both directions, then closes it. Docker calls this
   /// hijacking.

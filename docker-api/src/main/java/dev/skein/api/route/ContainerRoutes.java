@@ -43,10 +43,6 @@ final class ContainerRoutes {
   /// Without these routes, Docker's client would say that the container doesn't exist.
   private static final Map<String, String> UNSUPPORTED =
       Map.of(
-          "GET /containers/{id}/archive",
-          "cp",
-          "PUT /containers/{id}/archive",
-          "cp",
           "GET /containers/{id}/changes",
           "diff",
           "GET /containers/{id}/export",
@@ -79,6 +75,7 @@ final class ContainerRoutes {
 
   List<Route> routes() {
     var routes = new ArrayList<>(supported());
+    routes.addAll(new ArchiveRoutes(containers).routes());
     UNSUPPORTED.forEach(
         (operation, command) -> {
           var words = operation.split(" ", 2);

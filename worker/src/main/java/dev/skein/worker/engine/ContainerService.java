@@ -1,9 +1,11 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.Empty;
+import dev.skein.proto.v1.ArchivePart;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerList;
+import dev.skein.proto.v1.ContainerPath;
 import dev.skein.proto.v1.ContainerProcesses;
 import dev.skein.proto.v1.ContainerRef;
 import dev.skein.proto.v1.ContainerRemoval;
@@ -21,6 +23,7 @@ import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.PathStat;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskUsage;
@@ -42,6 +45,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   private final NodeContainers containers;
   private final ContainerRuntime runtime;
   private final ContainerStops stops;
+  private final ContainerCopies copies;
   private final InstantSource clock;
 
   ContainerService(NodeContainers containers, InstantSource clock) {
@@ -49,6 +53,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     this.clock = clock;
     runtime = containers.runtime();
     stops = new ContainerStops(containers);
+    copies = new ContainerCopies(containers);
   }
 
   @FunctionalInterface
@@ -95,7 +100,8 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   }
 
   private ContainerInfo withPaths(ContainerInfo container) {
-    var info = container.toBuilder();
+    var info =
+        container.toBuilder().setLogPath(runtime.access().outputFile(container.getId()).toString());
     for (var mount : info.getMountsBuilderList()) {
       try {
         if (!mount.getName().isEmpty()) {
@@ -317,6 +323,21 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   @Override
   public void events(EventsRequest request, StreamObserver<Event> caller) {
     Calls.stream(caller, sink -> containers.events().stream(request, sink));
+  }
+
+  @Override
+  public void statPath(ContainerPath request, StreamObserver<PathStat> caller) {
+    Calls.answer(caller, () -> copies.stat(request));
+  }
+
+  @Override
+  public void copyOut(ContainerPath request, StreamObserver<ArchivePart> caller) {
+    Calls.stream(caller, sink -> copies.copyOut(request, sink));
+  }
+
+  @Override
+  public StreamObserver<ArchivePart> copyIn(StreamObserver<Empty> caller) {
+    return copies.copyIn(caller);
   }
 
   @Override

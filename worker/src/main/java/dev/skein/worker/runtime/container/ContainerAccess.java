@@ -14,6 +14,7 @@ import dev.skein.worker.runtime.os.Pipe;
 import dev.skein.worker.runtime.os.Rebinding;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -141,6 +142,25 @@ public final class ContainerAccess {
   /// The node's numbers of the container's processes.
   public List<Long> processes(String id) throws IOException {
     return services.containment().processes(id, null);
+  }
+
+  /// Opens the root of a container; empty unless it runs.
+  public Optional<ContainerRoot> runningRoot(String id) throws IOException {
+    var task = tasks.get(id);
+    return task == null || task.exit().isDone()
+        ? Optional.empty()
+        : ContainerRoot.ofRunning(task, services);
+  }
+
+  /// Opens the root of a one-off container that does not run, and must not start meanwhile.
+  public ContainerRoot stoppedRoot(TaskSpec spec, String imageId)
+      throws IOException, RuntimeRejection {
+    return ContainerRoot.ofStopped(runtime, services, spec, image(imageId));
+  }
+
+  /// The file that receives the container's standard output once it has started.
+  public Path outputFile(String id) {
+    return runtime.directory(id).log().resolve(LogStream.STDOUT.fileName());
   }
 
   /// Where the container's next output will begin, even if it was never started.

@@ -90,7 +90,7 @@ public final class ContainerRuntime implements TaskRuntime {
   private @Nullable ImageStore images;
 
   /// What a task waits with for its start.
-  private record Prepared(Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
+  record Prepared(Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
 
   private ContainerRuntime(ContainerRuntimeConfig config, InstantSource clock) throws IOException {
     tasksDirectory = config.directory().resolve("tasks");
@@ -223,9 +223,11 @@ public final class ContainerRuntime implements TaskRuntime {
     }
   }
 
-  /// Prepares a one-off container. One that has ended keeps its files and its log.
+  /// Prepares a one-off container. One that has ended or was prepared before keeps its files and
+  /// log.
   void prepareOneOff(TaskSpec spec, Image image) throws RuntimeRejection, IOException {
-    if (tasks.containsKey(spec.id())) {
+    if (tasks.containsKey(spec.id())
+        || (Files.exists(directory(spec.id()).spec()) && engine.snapshots().contains(spec.id()))) {
       engine.removeButFiles(spec.id());
       furnish(OciSpec.merge(spec, image), image, engine.files(spec.id()));
     } else {
@@ -252,19 +254,15 @@ public final class ContainerRuntime implements TaskRuntime {
 
   /// @param size the rows and columns of its terminal, or empty
   RunningTask start(TaskSpec spec, List<Integer> size) throws RuntimeRejection, IOException {
-    var ready = prepared.remove(spec.id());
-    if (ready == null) {
-      throw new IOException("task " + spec.id() + " was not prepared");
-    }
+    var ready = takePrepared(spec.id());
     var directory = directory(spec.id());
     var whole = OciSpec.merge(spec, ready.image);
     var log = services.follow(directory, spec);
-    try (var staged = new StagedMounts(daemonId);
+    try (var staged = stagedMounts();
         var streams = new ContainerStreams()) {
       ready.mounts.stage(staged);
       var options = access.withSocket(OciSpec.options(whole));
-      var cgroup = "/skein/" + group(daemonId) + "/" + spec.id();
-      var made = OciSpec.of(whole, ready.user, cgroup, containment.limitsSwap());
+      var made = OciSpec.of(whole, ready.user, cgroup(spec.id()), containment.limitsSwap());
       ready.mounts.apply(
           made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
@@ -292,6 +290,23 @@ public final class ContainerRuntime implements TaskRuntime {
       engine.retire(spec.id());
       throw e;
     }
+  }
+
+  Prepared takePrepared(String taskId) throws IOException {
+    var ready = prepared.remove(taskId);
+    if (ready == null) {
+      throw new IOException("task " + taskId + " was not prepared");
+    }
+    return ready;
+  }
+
+  StagedMounts stagedMounts() {
+    return new StagedMounts(daemonId);
+  }
+
+  /// A container's cgroup, below the top of each hierarchy.
+  String cgroup(String id) {
+    return "/skein/" + group(daemonId) + "/" + id;
   }
 
   /// Starts a container. If it may run although containerd did not say so, returns why it has to be
@@ -323,7 +338,10 @@ public final class ContainerRuntime implements TaskRuntime {
           continue;
         }
         if (directory.isSilent()) {
-          leftovers.addUnstarted(directory);
+          // A one-off container may have been given files before its first start.
+          if (!ContainerAccess.isOneOff(directory.id())) {
+            leftovers.addUnstarted(directory);
+          }
         } else {
           var task = ContainerTask.adopt(directory, bootId, services);
           tasks.put(task.id(), task);

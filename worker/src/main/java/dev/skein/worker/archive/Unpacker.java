@@ -1,0 +1,227 @@
+package dev.skein.worker.archive;
+
+import dev.skein.worker.runtime.os.PinnedFile;
+import java.io.BufferedInputStream;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.zip.GZIPInputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+import org.apache.commons.compress.compressors.bzip2.BZip2CompressorInputStream;
+import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
+import org.jspecify.annotations.Nullable;
+
+/// Extracts a tar archive into a directory of a container. Files are replaced, never written
+/// through, and directories are merged.
+public final class Unpacker {
+  private static final int BLOCK_BYTES = 512;
+
+  /// The library keeps an entry's long names and attributes in memory.
+  private static final int HEADER_BYTES_MAX = 1 << 20;
+
+  private static final int PERMISSIONS = 07777;
+  private static final int IMPLIED_DIRECTORY = 0755;
+
+  /// Who gets the files, in place of their owners in the archive.
+  public record Owner(int uid, int gid) {}
+
+  /// A directory whose time is set once its content is there.
+  private record Unfinished(List<String> names, Instant mtime) {}
+
+  private final ConfinedTree tree;
+  private final String directory;
+  private final @Nullable Owner owner;
+  private final boolean keepTypes;
+  private final Deque<Unfinished> unfinished = new ArrayDeque<>();
+
+  /// @param keepTypes whether to refuse a directory in place of a file, and the reverse
+  public Unpacker(ConfinedTree tree, String directory, @Nullable Owner owner, boolean keepTypes) {
+    this.tree = tree;
+    this.directory = directory;
+    this.owner = owner;
+    this.keepTypes = keepTypes;
+  }
+
+  /// Reads a plain archive, or one compressed by gzip or bzip2. What came before a failure stays.
+  public void unpack(InputStream archive) throws IOException {
+    tree.open(directory + "/").close();
+    var limited = new Limited(decompressed(archive));
+    var tar = new TarArchiveInputStream(limited, StandardCharsets.UTF_8.name());
+    for (var entry = next(tar, limited); entry != null; entry = next(tar, limited)) {
+      try {
+        add(entry, tar);
+      } catch (IOException e) {
+        throw new IOException(
+            "cannot copy " + entry.getName() + " to " + directory + ": " + e.getMessage(), e);
+      }
+      tar.transferTo(OutputStream.nullOutputStream());
+    }
+    finishOutside(List.of());
+  }
+
+  private static InputStream decompressed(InputStream archive) throws IOException {
+    var buffered = new BufferedInputStream(archive);
+    buffered.mark(BLOCK_BYTES);
+    var head = buffered.readNBytes(BLOCK_BYTES);
+    buffered.reset();
+    if (TarArchiveInputStream.matches(head, head.length)) {
+      return buffered;
+    } else if (GzipCompressorInputStream.matches(head, head.length)) {
+      return new GZIPInputStream(buffered);
+    } else if (BZip2CompressorInputStream.matches(head, head.length)) {
+      return new BZip2CompressorInputStream(buffered, true);
+    }
+    require(
+        head.length % BLOCK_BYTES == 0,
+        "the upload is no tar archive, plain or compressed by gzip or bzip2");
+    return buffered;
+  }
+
+  private static @Nullable TarArchiveEntry next(TarArchiveInputStream tar, Limited limited) {
+    limited.left = HEADER_BYTES_MAX;
+    try {
+      var entry = tar.getNextEntry();
+      require(
+          entry == null || entry.isCheckSumOK(),
+          "invalid tar archive: a header has a wrong checksum");
+      return entry;
+    } catch (IOException e) {
+      throw new IllegalArgumentException("invalid tar archive: " + e.getMessage(), e);
+    } finally {
+      limited.left = Long.MAX_VALUE;
+    }
+  }
+
+  private static void require(boolean condition, String refusal) {
+    if (!condition) {
+      throw new IllegalArgumentException(refusal);
+    }
+  }
+
+  private List<String> resolve(String name) throws IOException {
+    require(
+        !ConfinedTree.names(name).contains(".."),
+        "the archive's entry " + name + " leads out of " + directory);
+    return tree.resolve(directory + "/" + name, false);
+  }
+
+  private void add(TarArchiveEntry entry, InputStream content) throws IOException {
+    if (ConfinedTree.names(entry.getName()).isEmpty()) {
+      return;
+    }
+    require(
+        !entry.isCharacterDevice() && !entry.isBlockDevice(),
+        "the archive's entry " + entry.getName() + " is a device, which is not supported");
+    var names = resolve(entry.getName());
+    finishOutside(names);
+    var mtime = entry.getLastModifiedTime().toInstant();
+    try (var parent = directory(names.subList(0, names.size() - 1));
+        var file = make(parent, names.getLast(), entry, content)) {
+      var to =
+          owner == null
+              ? new Owner((int) entry.getLongUserId(), (int) entry.getLongGroupId())
+              : owner;
+      file.setAccess(to.uid, to.gid, entry.getMode() & PERMISSIONS);
+      file.setTime(mtime);
+    }
+    if (entry.isDirectory()) {
+      unfinished.push(new Unfinished(names, mtime));
+    }
+  }
+
+  private void finishOutside(List<String> names) throws IOException {
+    while (!unfinished.isEmpty()) {
+      var last = unfinished.getFirst();
+      if (names.size() > last.names.size()
+          && names.subList(0, last.names.size()).equals(last.names)) {
+        return;
+      }
+      try (var file = tree.open(unfinished.pop().names)) {
+        file.setTime(last.mtime);
+      }
+    }
+  }
+
+  /// Opens a directory, and makes those that the archive has left out.
+  private PinnedFile directory(List<String> names) throws IOException {
+    try {
+      return tree.open(names);
+    } catch (NoSuchFileException e) {
+      try (var parent = directory(names.subList(0, names.size() - 1));
+          var made = parent.makeDirectory(names.getLast())) {
+        // -1 keeps the owner.
+        made.setAccess(
+            owner == null ? -1 : owner.uid, owner == null ? -1 : owner.gid, IMPLIED_DIRECTORY);
+        return made.child(".");
+      }
+    }
+  }
+
+  private PinnedFile make(
+      PinnedFile parent, String name, TarArchiveEntry entry, InputStream content)
+      throws IOException {
+    var present = type(parent, name);
+    if (present == PinnedFile.Type.DIRECTORY && entry.isDirectory()) {
+      return parent.child(name);
+    }
+    if (present != null) {
+      require(
+          !keepTypes || (present != PinnedFile.Type.DIRECTORY && !entry.isDirectory()),
+          "cannot overwrite %s in %s: only one of the two is a directory"
+              .formatted(entry.getName(), directory));
+      parent.delete(name, present);
+    }
+    if (entry.isDirectory()) {
+      return parent.makeDirectory(name);
+    } else if (entry.isSymbolicLink()) {
+      return parent.makeSymbolicLink(name, entry.getLinkName());
+    } else if (entry.isFIFO()) {
+      return parent.makeFifo(name);
+    } else if (entry.isLink()) {
+      try (var target = tree.open(resolve(entry.getLinkName()))) {
+        return parent.makeHardLink(name, target);
+      }
+    }
+    try (var file = parent.makeFile(name);
+        var out = Files.newOutputStream(file.path())) {
+      content.transferTo(out);
+      return PinnedFile.open(file.path());
+    }
+  }
+
+  private static PinnedFile.@Nullable Type type(PinnedFile parent, String name) throws IOException {
+    try (var file = parent.child(name)) {
+      return file.stat().type();
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  /// Fails once more than `left` bytes were read in bulk, as headers are.
+  private static final class Limited extends FilterInputStream {
+    private long left;
+
+    Limited(InputStream in) {
+      super(in);
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+      var count = in.read(bytes, offset, length);
+      left -= Math.max(0, count);
+      if (left < 0) {
+        throw new IOException("an entry's header exceeds " + HEADER_BYTES_MAX + " bytes");
+      }
+      return count;
+    }
+  }
+}

@@ -97,7 +97,13 @@ public final class HostTaskNetwork implements TaskNetwork {
       }
       var target =
           name(port, port.getTargetPort())
-              + (forwarded && isHost(port) ? " from " + port.getPublishedPort() : "");
+              + (forwarded && isHost(port)
+                  ? " from " + port.getHostAddr() + ":" + port.getPublishedPort()
+                  : "");
+      if (!port.getHostAddr().isEmpty() && refusal(Protocol.PROTOCOL_TCP, place(port, 0)) != null) {
+        throw new NetworkRejection(
+            "cannot publish a port on " + port.getHostAddr() + ": this node has no such address");
+      }
       if (!given.containsKey(target)) {
         var number =
             isHost(port) && port.getPublishedPort() != 0
@@ -136,16 +142,15 @@ public final class HostTaskNetwork implements TaskNetwork {
     var number = port.getPublishedPort();
     for (var other : attached.entrySet()) {
       for (var given : other.getValue()) {
-        if (given.getPublishedPort() == number && Ports.protocol(given) == Ports.protocol(port)) {
+        if (given.getPublishedPort() == number
+            && Ports.protocol(given) == Ports.protocol(port)
+            && shareAddress(given, port)) {
           throw new NetworkRejection(
               "port " + name(port, number) + " of this node is in use by task " + other.getKey());
         }
       }
     }
-    var reason =
-        refusal(
-            port.getProtocol(),
-            everyAddress ? new InetSocketAddress(number) : new InetSocketAddress(address, number));
+    var reason = refusal(port.getProtocol(), place(port, number));
     if (reason != null) {
       if (!everyAddress) {
         requireAddress();
@@ -160,6 +165,20 @@ public final class HostTaskNetwork implements TaskNetwork {
               + "; publish another port or end what uses it");
     }
     return number;
+  }
+
+  private static boolean shareAddress(PortConfig one, PortConfig other) {
+    return one.getHostAddr().isEmpty()
+        || other.getHostAddr().isEmpty()
+        || one.getHostAddr().equals(other.getHostAddr());
+  }
+
+  /// Where a host-mode port is served.
+  private InetSocketAddress place(PortConfig port, int number) {
+    if (!port.getHostAddr().isEmpty()) {
+      return new InetSocketAddress(InetAddress.ofLiteral(port.getHostAddr()), number);
+    }
+    return everyAddress ? new InetSocketAddress(number) : new InetSocketAddress(address, number);
   }
 
   private int free(Protocol protocol, Set<Integer> taken) throws NetworkRejection {

@@ -55,6 +55,17 @@ class HostTaskNetworkTest {
   }
 
   @Test
+  void twoAddressesOfTheNodeEachHaveTheirOwnPorts() throws Exception {
+    var port = host(80, Protocol.PROTOCOL_TCP, freePort());
+    network.forward("a", List.of(port.toBuilder().setHostAddr("127.83.1.2").build()));
+    network.forward("b", List.of(port.toBuilder().setHostAddr("127.83.1.3").build()));
+    assertThatThrownBy(() -> network.forward("c", List.of(port))).hasMessageContaining("in use");
+    var foreign = port.toBuilder().setHostAddr("192.0.2.1").build();
+    assertThatThrownBy(() -> network.forward("d", List.of(foreign)))
+        .hasMessageContaining("no such address");
+  }
+
+  @Test
   void aHostPortWithoutANumberIsAFreeOneOfTheNode() throws Exception {
     var one = network.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
     var other = network.attach("b", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();

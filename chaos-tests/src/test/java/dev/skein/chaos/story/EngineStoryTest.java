@@ -361,6 +361,16 @@ final class EngineStoryTest {
   }
 
   @Test
+  void aPortOnOneAddressIsClosedOnTheOthers() throws Exception {
+    sh("docker run -d --name shy -p 127.0.7.7:8096:80 $IMAGE httpd -f -h /etc");
+    assertThat(sh("docker port shy")).isEqualTo("80/tcp -> 127.0.7.7:8096");
+    var fetch = "docker run --rm --network host $IMAGE timeout 10 wget -qO- http://%s:8096/hosts";
+    eventually(fetch.formatted("127.0.7.7"), "localhost");
+    assertThat(sh(1, fetch.formatted(lab.node("w1").address()))).contains("refused");
+    sh("docker rm -f shy");
+  }
+
+  @Test
   void trafficThroughAPublishedPortIsCounted() throws Exception {
     sh("docker run -d --name shop --network open -p 8097:80 $IMAGE httpd -f -h /bin");
     var url = "http://" + lab.node("w1").address() + ":8097/busybox";
@@ -410,11 +420,7 @@ final class EngineStoryTest {
   void whatCannotBeHonouredIsRefused() throws Exception {
     for (var option :
         List.of(
-            "--privileged",
-            "--pid host",
-            "-p 127.0.0.1:1:1",
-            "--health-cmd true",
-            "--cpu-shares 5")) {
+            "--privileged", "--pid host", "-p [::1]:1:1", "--health-cmd true", "--cpu-shares 5")) {
       assertThat(sh(125, "docker run " + option + " $IMAGE true")).contains("not supported");
     }
     assertThat(sh(127, "docker run --rm --name broken $IMAGE nonesuch")).contains("nonesuch");

@@ -49,7 +49,7 @@ final class Redaction {
           NodeStatus addr
           Placement constraints
           Platform architecture os
-          PortConfig name task_addr
+          PortConfig name task_addr host_addr
           Rearrangement id emptied_node_ids
           RemoteManager node_id addr
           Schedule expression timezone

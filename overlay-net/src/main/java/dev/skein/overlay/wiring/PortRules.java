@@ -62,6 +62,9 @@ final class PortRules {
 
     NftRule match() {
       var rule = ANY.protocol(protocol()).toPort(config.getPublishedPort());
+      if (!config.getHostAddr().isEmpty()) {
+        return rule.to(CommandWords.address(config.getHostAddr()));
+      }
       return node.everyAddress() && config.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
           ? rule.toThisHost()
           : rule.to(node.address());

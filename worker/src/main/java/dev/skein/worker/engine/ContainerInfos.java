@@ -163,7 +163,7 @@ final class ContainerInfos {
       if (port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST) {
         var binding =
             PortBinding.newBuilder()
-                .setHostIp("0.0.0.0")
+                .setHostIp(port.getHostAddr().isEmpty() ? "0.0.0.0" : port.getHostAddr())
                 .setHostPort(Integer.toString(port.getPublishedPort()));
         bindings.merge(
             Ports.text(port.getProtocol(), port.getTargetPort()),

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerInfo;
@@ -22,6 +23,7 @@ import dev.skein.worker.runtime.Metadata;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
+import java.net.Inet4Address;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -161,9 +163,6 @@ final class RunOptions {
               port.matches(),
               "invalid port " + target + ": expected NUMBER/tcp, NUMBER/udp or NUMBER/sctp");
           for (var binding : published.getElementsList()) {
-            require(
-                Set.of("", "0.0.0.0").contains(binding.getHostIp()),
-                "publishing on the address " + binding.getHostIp() + " alone is not supported");
             ports.add(
                 PortConfig.newBuilder()
                     .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
@@ -171,6 +170,7 @@ final class RunOptions {
                         port.group(2) == null
                             ? Protocol.PROTOCOL_TCP
                             : Ports.protocol(port.group(2)))
+                    .setHostAddr(hostAddress(binding.getHostIp()))
                     .setTargetPort(portNumber(port.group(1), 1))
                     .setPublishedPort(
                         binding.getHostPort().isEmpty() ? 0 : portNumber(binding.getHostPort(), 0))
@@ -179,6 +179,16 @@ final class RunOptions {
         });
     require(ports.size() <= PORTS_MAX, "a container can publish at most " + PORTS_MAX + " ports");
     return ports;
+  }
+
+  /// Empty for all addresses.
+  private static String hostAddress(String text) {
+    var address = NumericAddress.parse(text.isEmpty() ? "0.0.0.0" : text).orElse(null);
+    if (!(address instanceof Inet4Address)) {
+      throw new IllegalArgumentException(
+          "publishing on " + text + " is not supported: name an IPv4 address");
+    }
+    return address.isAnyLocalAddress() ? "" : address.getHostAddress();
   }
 
   private static int portNumber(String text, int least) {

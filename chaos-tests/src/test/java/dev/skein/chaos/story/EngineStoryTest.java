@@ -460,7 +460,7 @@ final class EngineStoryTest {
     }
   }
 
-  /// Last, because it leaves no worker.
+  /// Late, because it leaves no worker.
   @Test
   @Order(Order.DEFAULT + 2)
   void aFollowerPassesCommandsOn() throws Exception {
@@ -468,5 +468,33 @@ final class EngineStoryTest {
     eventually("docker node inspect -f '{{.ManagerStatus.Reachability}}' self", "reachable");
     // The command ends while input is on its way.
     eventually("yes hello | SKEIN_HOST=$DOCKER_HOST $SKEIN exec -i web head -1", "hello");
+  }
+
+  @Test
+  @Order(Order.DEFAULT + 3)
+  void inspectingATaskOnItsOwnManagerShowsTheTask() throws Exception {
+    var task = "$(docker service ps -qf desired-state=running web)";
+    eventually(
+        "docker inspect -f '{{.Slot}} {{.Status.State}} {{.State.Running}}' " + task,
+        "1 running true");
+  }
+
+  /// Last, because the node leaves the cluster.
+  @Test
+  @Order(Order.DEFAULT + 4)
+  void imagesAndOneOffContainersOutliveAMembership() throws Exception {
+    var address = lab.node("w1").address();
+    sh("docker network create own");
+    sh("docker run -d --name stays --network own $IMAGE httpd -f -h /etc");
+    sh("docker network connect open stays");
+    var fetch = "docker run --rm --pull never --network own $IMAGE wget -qO- http://stays/hosts";
+
+    sh("docker swarm leave --force");
+    assertThat(sh("docker ps -a")).contains("stays").doesNotContain("web.1");
+    eventually(fetch, "localhost");
+    assertThat(sh("docker exec stays ip -o -4 address")).doesNotContain("inet 10.");
+
+    sh("docker swarm init --listen-addr " + address + " --advertise-addr " + address);
+    eventually(fetch, "localhost");
   }
 }

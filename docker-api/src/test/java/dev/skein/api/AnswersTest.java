@@ -75,7 +75,7 @@ class AnswersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/", "/nowhere", "/nodes/", "/nodes/a/b", "/plugins", "/v1.47", "*"})
+  @ValueSource(strings = {"/", "/nowhere", "/nodes/", "/nodes/a/b", "/nonsense", "/v1.47", "*"})
   void anUnknownPathIsNotFound(String uri) throws Exception {
     var answer = client.get(uri);
     assertThat(answer.status()).isEqualTo(404);

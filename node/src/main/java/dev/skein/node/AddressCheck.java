@@ -29,7 +29,7 @@ record AddressCheck(NodeRecord noted, String problem, @Nullable NodeRecord moved
     MANAGER
   }
 
-  /// @param interfaces the addresses of the interfaces that are up, by name
+  /// @param interfaces the machine's addresses by interface
   static AddressCheck of(
       NodeRecord record, Map<String, List<InetAddress>> interfaces, Place place) {
     var noted = record.toBuilder().clearInterfaces();

@@ -47,9 +47,9 @@ final class AddressWatch {
     }
     AddressCheck check;
     try {
-      check = AddressCheck.of(present, new NodeAddress().byInterface(), place(present, leader));
+      check = AddressCheck.of(present, NodeAddress.byInterface(), place(present, leader));
     } catch (UncheckedIOException e) {
-      LOG.debug("an interface went away while it was read", e);
+      LOG.debug("the interfaces could not be read", e);
       return null;
     }
     note(check.noted());

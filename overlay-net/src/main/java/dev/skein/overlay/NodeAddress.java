@@ -26,7 +26,7 @@ public final class NodeAddress {
 
   /// Uses the interfaces of this machine.
   public NodeAddress() {
-    this(NodeAddress::systemInterfaces);
+    this(() -> systemInterfaces(true));
   }
 
   /// @param interfaces returns the interfaces that are up
@@ -119,10 +119,11 @@ public final class NodeAddress {
     return found.isEmpty() ? "no address that is up" : String.join(", ", found);
   }
 
-  /// The addresses of the interfaces that are up, by the interface's name.
-  public Map<String, List<InetAddress>> byInterface() {
+  /// This machine's addresses by the name of their interface, even if that is down or has no
+  /// carrier.
+  public static Map<String, List<InetAddress>> byInterface() {
     var found = new TreeMap<String, List<InetAddress>>();
-    interfaces.get().forEach(each -> found.put(each.name(), each.addresses()));
+    systemInterfaces(false).forEach(each -> found.put(each.name(), each.addresses()));
     return found;
   }
 
@@ -186,17 +187,17 @@ public final class NodeAddress {
     return address.getHostAddress().replaceFirst("%.*", "");
   }
 
-  private static List<Interface> systemInterfaces() {
+  private static List<Interface> systemInterfaces(boolean onlyUp) {
     try {
-      var up = new ArrayList<Interface>();
+      var found = new ArrayList<Interface>();
       for (var candidate : NetworkInterface.networkInterfaces().toList()) {
-        if (candidate.isUp()) {
+        if (!onlyUp || candidate.isUp()) {
           Stream<InetAddress> addresses =
               candidate.inetAddresses().filter(address -> !address.isLinkLocalAddress());
-          up.add(new Interface(candidate.getName(), addresses.toList()));
+          found.add(new Interface(candidate.getName(), addresses.toList()));
         }
       }
-      return up;
+      return found;
     } catch (SocketException e) {
       throw new UncheckedIOException(e);
     }

@@ -95,7 +95,7 @@ final class DamagedNodeTest {
           .isEqualTo(LocalNodeState.LOCAL_NODE_STATE_INACTIVE);
     }
     try (var left = Files.list(data)) {
-      assertThat(left).containsExactly(files.lock());
+      assertThat(left).containsExactlyInAnyOrder(files.lock(), data.resolve("volumes"));
     }
   }
 

@@ -264,7 +264,7 @@ final class EngineStoryTest {
                 + " --restart-condition none --health-cmd 'test ! -e /ill' --health-interval 500ms"
                 + " --health-retries 2 ? sleep 999",
             lab.sandbox().orElseThrow().image()));
-    try (var events = start("docker events --since 1 -f event=health_status")) {
+    try (var events = start("docker events --since 1 -f event=health_status -f label=com.docker.swarm.task")) {
       events.expect("health_status: healthy");
       var id = sh("docker ps -qf health=healthy");
       assertThat(
@@ -361,6 +361,16 @@ final class EngineStoryTest {
   }
 
   @Test
+  void aOneOffContainerReportsItsHealthAndRunsOn() throws Exception {
+    sh("docker run -d --name patient --health-cmd 'test -e /well' --health-interval 500ms --health-retries 1 $IMAGE sleep 999");
+    var health = "docker inspect -f '{{.State.Status}} {{.State.Health.Status}}' patient";
+    eventually(health, "running unhealthy");
+    sh("docker exec patient touch /well");
+    eventually(health, "running healthy");
+    sh("docker rm -f patient");
+  }
+
+  @Test
   void aPortOnOneAddressIsClosedOnTheOthers() throws Exception {
     sh("docker run -d --name shy -p 127.0.7.7:8096:80 $IMAGE httpd -f -h /etc");
     assertThat(sh("docker port shy")).isEqualTo("80/tcp -> 127.0.7.7:8096");
@@ -420,7 +430,7 @@ final class EngineStoryTest {
   void whatCannotBeHonouredIsRefused() throws Exception {
     for (var option :
         List.of(
-            "--privileged", "--pid host", "-p [::1]:1:1", "--health-cmd true", "--cpu-shares 5")) {
+            "--privileged", "--pid host", "-p [::1]:1:1",  "--cpu-shares 5")) {
       assertThat(sh(125, "docker run " + option + " $IMAGE true")).contains("not supported");
     }
     assertThat(sh(127, "docker run --rm --name broken $IMAGE nonesuch")).contains("nonesuch");

@@ -1,5 +1,6 @@
 package dev.skein.worker.engine;
 
+import dev.skein.worker.agent.HealthWatch;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
@@ -42,6 +43,7 @@ final class NodeContainers implements ContainerAccess.Listener {
   private final BridgeNetworks bridges;
   private final OneOffs oneOffs;
   private final OneOffRuns runs;
+  private final HealthWatch healthWatch;
   private final Instant begun;
   private final CountDownLatch adopted = new CountDownLatch(1);
 
@@ -67,6 +69,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     var joined = new OneOffNetworks(networks, bridges);
     oneOffs = new OneOffs(directory, runtime, joined, events);
     runs = new OneOffRuns(oneOffs, runtime, joined, events);
+    healthWatch = new HealthWatch(runtime, clock, runs::isClosed);
   }
 
   /// Reads the one-off containers. Call it before the agent is made, which frees unclaimed
@@ -189,7 +192,9 @@ final class NodeContainers implements ContainerAccess.Listener {
   void healthChanged(String taskId, HealthState health) {
     var action = HEALTH_EVENTS.get(health);
     var container = runtime.access().find(taskId).orElse(null);
-    if (action != null && container != null) {
+    if (action != null && ContainerAccess.isOneOff(taskId)) {
+      oneOffs.find(taskId).ifPresent(info -> events.publish(info, action));
+    } else if (action != null && container != null) {
       events.publish(
           ContainerInfos.ofTask(container, ContainerInfos.assignment(container)).build(), action);
     }
@@ -197,6 +202,16 @@ final class NodeContainers implements ContainerAccess.Listener {
 
   /// @param since an end before this is no news
   private void watch(RunningTask container, Instant since) {
+    var id = container.id();
+    if (ContainerAccess.isOneOff(id)) {
+      healthWatch.begin(
+          container,
+          health -> {
+            if (oneOffs.noteHealth(id, health)) {
+              healthChanged(id, health.getStatus());
+            }
+          });
+    }
     byId(container.id())
         .ifPresent(
             info -> {

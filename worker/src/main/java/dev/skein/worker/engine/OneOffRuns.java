@@ -249,6 +249,10 @@ final class OneOffRuns {
     closed = true;
   }
 
+  boolean isClosed() {
+ return closed;
+ }
+
   /// Stops all containers, each by its signal and grace period. The next daemon starts those that
   /// have a restart policy.
   void stopAll() {

@@ -1,5 +1,7 @@
 package dev.skein.worker.engine;
 
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Health;
 import static dev.skein.worker.engine.RunOptions.require;
 import static java.util.Objects.requireNonNull;
 
@@ -47,6 +49,7 @@ final class OneOffs {
   private final OneOffNetworks networks;
   private final ContainerEvents events;
   private final Map<String, ContainerInfo> records = new ConcurrentHashMap<>();
+  private final Map<String, Health> health = new ConcurrentHashMap<>();
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
 
   /// A change of one container.
@@ -107,7 +110,8 @@ final class OneOffs {
   private ContainerState state(ContainerInfo record) {
     var state = ContainerInfos.state(runtime.access().find(record.getId()).orElse(null));
     if (state.getRunning()) {
-      return state;
+      var known = health.get(record.getId());
+      return known == null ? state : state.toBuilder().setHealth(known).build();
     }
     // Why its latest start failed.
     var ended =
@@ -121,6 +125,12 @@ final class OneOffs {
     return due || record.getState().getRestarting()
         ? ended.setStatus("restarting").setRunning(true).setRestarting(true).build()
         : ended.build();
+  }
+
+  /// Takes the result of a running container's health check, and returns whether its status is new.
+  boolean noteHealth(String id, Health now) {
+    var before = health.put(id, now);
+    return before == null || before.getStatus() != now.getStatus();
   }
 
   private static void checkName(String name) {
@@ -155,10 +165,13 @@ final class OneOffs {
     var task = RunOptions.task(info.build());
     var access = runtime.access();
     info.setImage(access.imageId(config.getImage()));
+    var whole = requireNonNull(access.complete(task, info.getImage()).container()).spec();
+    if (Defaults.hasHealthcheck(whole)) {
+      // Compose waits only for a container that shows its check, which may be the image's.
+      info.getConfigBuilder().setHealthcheck(whole.getHealthcheck());
+    }
     // The image's volumes become the container's own, which have lasting names.
-    requireNonNull(access.complete(task, info.getImage()).container())
-        .spec()
-        .getMountsList()
+    whole.getMountsList()
         .stream()
         .filter(RunMounts::isUnnamed)
         .forEach(
@@ -262,6 +275,7 @@ final class OneOffs {
     Files.deleteIfExists(directory.resolve(id));
     records.remove(id);
     locks.remove(id);
+    health.remove(id);
     events.publish(container, "destroy");
   }
 

@@ -1,5 +1,7 @@
 package dev.skein.worker.engine;
 
+import dev.skein.proto.v1.Healthcheck;
+import dev.skein.model.Times;
 import com.google.protobuf.ByteString;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
@@ -38,6 +40,7 @@ final class RunOptions {
   private static final Pattern PORT = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp|sctp))?");
   private static final int PORT_MAX = 65_535;
   private static final int PORTS_MAX = 1024;
+  private static final Duration PROBE_TIME_MIN = Duration.ofMillis(100);
 
   private RunOptions() {}
 
@@ -68,10 +71,7 @@ final class RunOptions {
 
   private static void refuseUnsupported(ContainerConfig config, HostConfig host) {
     RestartPolicies.check(host);
-    require(
-        config.getHealthcheck().getSerializedSize() == 0
-            || config.getHealthcheck().getTestList().equals(List.of("NONE")),
-        "health checks of one-off containers are not supported: create a service instead");
+    checkHealthcheck(config.getHealthcheck());
     require(
         !host.hasMemorySwappiness() || host.getMemorySwappiness() == -1,
         "--memory-swappiness is not supported");
@@ -84,6 +84,19 @@ final class RunOptions {
         "the working directory " + config.getWorkingDir() + " must be absolute");
     require(
         config.getHostname().matches("[\\w.-]{0,64}"), "invalid hostname " + config.getHostname());
+  }
+
+  private static void checkHealthcheck(Healthcheck check) {
+    var test = check.getTestList();
+    require(
+        test.isEmpty() || test.getFirst().equals("NONE") || (test.size() > 1 && Set.of("CMD", "CMD-SHELL").contains(test.getFirst())),
+        "a one-off container's health check must be NONE, or CMD or CMD-SHELL with a command");
+    require(
+        check.getRetries() >= 0
+            && Stream.of(check.getInterval(), check.getTimeout(), check.getStartPeriod(), check.getStartInterval())
+                .map(Times::duration)
+                .allMatch(time -> time.isZero() || time.compareTo(PROBE_TIME_MIN) >= 0),
+        "a health check's times must be at least 100ms, and its retries can't be negative");
   }
 
   static void require(boolean condition, String refusal) {
@@ -105,6 +118,7 @@ final class RunOptions {
         .addAllEnv(config.getEnvList())
         .setHostname(config.getHostname())
         .setStopSignal(config.getStopSignal())
+        .setHealthcheck(config.getHealthcheck())
         .setTty(config.getTty())
         .setOpenStdin(config.getOpenStdin())
         .addAllGroups(host.getGroupAddList())

@@ -44,6 +44,21 @@ class HttpServerTest {
   }
 
   @Test
+  void theRestOfARefusedUploadIsDroppedAndTheConnectionGoesOn() throws Exception {
+    var size = 2 * ApiLimits.DEFAULT.maxBodyBytes();
+    try (var client = api.connect()) {
+      client.send(
+          "GET /_ping HTTP/1.1\r\n\r\nPUT /containers/c/archive HTTP/1.1\r\nContent-Length: "
+              + size
+              + "\r\n\r\n"
+              + "x".repeat(size));
+      assertThat(client.read().status()).isEqualTo(200);
+      assertThat(client.read().message()).startsWith("path is missing");
+      assertThat(client.get("/_ping").status()).isEqualTo(200);
+    }
+  }
+
+  @Test
   void pipelinedRequestsAreAnsweredInOrder() throws Exception {
     try (var client = api.connect()) {
       var requests = new StringBuilder();

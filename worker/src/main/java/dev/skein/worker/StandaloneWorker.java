@@ -26,7 +26,7 @@ import java.util.List;
 /// without agent and mesh. Each takes over what the other has left in the same directory, as after
 /// a restart. Thread-safe.
 public final class StandaloneWorker implements AutoCloseable {
-  private static final String ONE_OFFS = "one-off";
+  static final String ONE_OFFS = "one-off";
 
   private final Runtimes runtimes;
   private final NodeNetworks networks;

@@ -2,6 +2,7 @@ package dev.skein.worker;
 
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.FileJournal;
+import dev.skein.worker.engine.NodeEngine;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import java.io.IOException;
@@ -38,6 +39,7 @@ public final class UnattendedTasks {
           }
         }
       }
+      NodeEngine.noteShutdown(directory.resolve(StandaloneWorker.ONE_OFFS), stops.keySet());
       if (StandaloneWorker.hasMembership(directory)) {
         noteShutdown(directory, stops.keySet());
       }

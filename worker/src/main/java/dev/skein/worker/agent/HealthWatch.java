@@ -37,12 +37,14 @@ public record HealthWatch(TaskRuntime runtime, InstantSource clock, BooleanSuppl
     Thread.startVirtualThread(() -> watch(container, check, command, report));
   }
 
-  private void watch(RunningTask container, HealthCheck check, List<String> command, Consumer<Health> report) {
+  private void watch(
+      RunningTask container, HealthCheck check, List<String> command, Consumer<Health> report) {
     var ended = new CountDownLatch(1);
     var _ = container.exit().thenRun(ended::countDown);
     var health = TaskHealth.starting(check, clock.instant());
     try {
-      while (!ended.await(Duration.between(clock.instant(), health.probeAt()).toMillis(), TimeUnit.MILLISECONDS)
+      while (!ended.await(
+              Duration.between(clock.instant(), health.probeAt()).toMillis(), TimeUnit.MILLISECONDS)
           && !closed.getAsBoolean()) {
         var failure = failure(container.id(), command, check.timeout());
         health = health.probed(check, failure.isEmpty(), failure, clock.instant());
@@ -56,7 +58,8 @@ public record HealthWatch(TaskRuntime runtime, InstantSource clock, BooleanSuppl
   }
 
   /// Empty if the probe passes.
-  private String failure(String id, List<String> command, Duration timeout) throws InterruptedException {
+  private String failure(String id, List<String> command, Duration timeout)
+      throws InterruptedException {
     try {
       var probe = runtime.exec(id, command, timeout);
       if (probe.timedOut()) {

@@ -1,10 +1,10 @@
 package dev.skein.worker.engine;
 
-import dev.skein.worker.agent.HealthWatch;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
+import dev.skein.worker.agent.HealthWatch;
 import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.Exit;

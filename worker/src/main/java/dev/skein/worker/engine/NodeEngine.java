@@ -4,6 +4,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.WorkerTask;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import io.grpc.BindableService;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +76,16 @@ public final class NodeEngine {
   /// period. The next daemon starts those that have a restart policy. Blocks.
   public void stopAll() {
     containers.runs().stopAll();
+  }
+
+  /// Makes the next engine start those of the containers that have a restart policy, whatever their
+  /// exit codes are. No engine may use the directory.
+  ///
+  /// @param stopped the tasks and one-off containers that a shutdown of the machine stops
+  public static void noteShutdown(Path directory, Set<String> stopped) {
+    stopped.stream()
+        .filter(ContainerAccess::isOneOff)
+        .forEach(id -> OneOffs.noteShutdown(directory, id));
   }
 
   /// Restarts no container any more. Containers keep running.

@@ -180,7 +180,7 @@ final class OneOffRuns {
   /// @param run how long the container ran
   private void restartLater(ContainerInfo record, Duration run) throws IOException {
     var id = record.getId();
-    saveRestarting(record);
+    oneOffs.save(OneOffs.restarting(record));
     var delay = RestartPolicies.delay(delays.getOrDefault(id, Duration.ZERO), run);
     delays.put(id, delay);
     restarts.put(
@@ -190,12 +190,6 @@ final class OneOffRuns {
               LockSupport.parkNanos(delay.toNanos());
               change(id, this::restart);
             }));
-  }
-
-  private void saveRestarting(ContainerInfo record) throws IOException {
-    var waiting = record.toBuilder();
-    waiting.getStateBuilder().setRunning(true).setRestarting(true);
-    oneOffs.save(waiting.build());
   }
 
   /// A start that fails is tried again: after a boot, the managers or a mount may come late.
@@ -250,15 +244,18 @@ final class OneOffRuns {
   }
 
   boolean isClosed() {
- return closed;
- }
+    return closed;
+  }
 
   /// Stops all containers, each by its signal and grace period. The next daemon starts those that
   /// have a restart policy.
   void stopAll() {
     close();
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      oneOffs.ids().forEach(id -> threads.execute(() -> change(id, this::shutDown)));
+      // A copy may hold the lock of a container that does not run.
+      oneOffs.ids().stream()
+          .filter(id -> state(id).getRunning())
+          .forEach(id -> threads.execute(() -> change(id, this::shutDown)));
     }
   }
 
@@ -270,7 +267,7 @@ final class OneOffRuns {
     }
     try {
       if (RestartPolicies.isSet(container.getHostConfig()) && !stopped.contains(id)) {
-        saveRestarting(oneOffs.record(id));
+        oneOffs.save(OneOffs.restarting(oneOffs.record(id)));
       }
     } finally {
       runtime.stop(id, null, run.spec().stopGrace()).join();

@@ -1,15 +1,15 @@
 package dev.skein.worker.engine;
 
-import dev.skein.model.Defaults;
-import dev.skein.proto.v1.Health;
 import static dev.skein.worker.engine.RunOptions.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Empty;
+import dev.skein.model.Defaults;
 import dev.skein.model.Networks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
+import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.worker.disk.CheckedFile;
@@ -92,6 +92,25 @@ final class OneOffs {
     return record.getState().getRunning();
   }
 
+  static ContainerInfo restarting(ContainerInfo record) {
+    var waiting = record.toBuilder();
+    waiting.getStateBuilder().setRunning(true).setRestarting(true);
+    return waiting.build();
+  }
+
+  /// See [NodeEngine#noteShutdown].
+  static void noteShutdown(Path directory, String id) {
+    var file = directory.resolve(id);
+    try {
+      var record = ContainerInfo.parseFrom(CheckedFile.read(file));
+      if (RestartPolicies.isSet(record.getHostConfig())) {
+        CheckedFile.write(file, restarting(record).toByteArray(), true);
+      }
+    } catch (IOException e) {
+      LOG.warn("container {} may not start after the boot: {}", id, e.getMessage());
+    }
+  }
+
   Set<String> ids() {
     return Set.copyOf(records.keySet());
   }
@@ -171,8 +190,7 @@ final class OneOffs {
       info.getConfigBuilder().setHealthcheck(whole.getHealthcheck());
     }
     // The image's volumes become the container's own, which have lasting names.
-    whole.getMountsList()
-        .stream()
+    whole.getMountsList().stream()
         .filter(RunMounts::isUnnamed)
         .forEach(
             mount ->

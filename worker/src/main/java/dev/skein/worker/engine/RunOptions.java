@@ -1,18 +1,18 @@
 package dev.skein.worker.engine;
 
-import dev.skein.proto.v1.Healthcheck;
-import dev.skein.model.Times;
 import com.google.protobuf.ByteString;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Ports;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DnsConfig;
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.PortBindings;
 import dev.skein.proto.v1.PortConfig;
@@ -89,11 +89,17 @@ final class RunOptions {
   private static void checkHealthcheck(Healthcheck check) {
     var test = check.getTestList();
     require(
-        test.isEmpty() || test.getFirst().equals("NONE") || (test.size() > 1 && Set.of("CMD", "CMD-SHELL").contains(test.getFirst())),
+        test.isEmpty()
+            || test.getFirst().equals("NONE")
+            || (test.size() > 1 && Set.of("CMD", "CMD-SHELL").contains(test.getFirst())),
         "a one-off container's health check must be NONE, or CMD or CMD-SHELL with a command");
     require(
         check.getRetries() >= 0
-            && Stream.of(check.getInterval(), check.getTimeout(), check.getStartPeriod(), check.getStartInterval())
+            && Stream.of(
+                    check.getInterval(),
+                    check.getTimeout(),
+                    check.getStartPeriod(),
+                    check.getStartInterval())
                 .map(Times::duration)
                 .allMatch(time -> time.isZero() || time.compareTo(PROBE_TIME_MIN) >= 0),
         "a health check's times must be at least 100ms, and its retries can't be negative");

@@ -5,9 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HostConfig;
+import dev.skein.worker.disk.CheckedFile;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -43,6 +49,21 @@ final class RestartPoliciesTest {
         .startsWith(0L, 100L, 200L, 400L)
         .endsWith(51_200L, 60_000L, 60_000L);
     assertThat(RestartPolicies.delay(Duration.ofMinutes(1), Duration.ofSeconds(10))).hasMillis(100);
+  }
+
+  @Test
+  void aShutdownWithoutAnEngineMarksOnlyContainersWithAPolicy(@TempDir Path directory)
+      throws IOException {
+    var ids = Map.of("on-failure", "a".repeat(64), "no", "b".repeat(64));
+    for (var each : ids.entrySet()) {
+      var record = ContainerInfo.newBuilder().setHostConfig(host(each.getKey(), 0)).build();
+      CheckedFile.write(directory.resolve(each.getValue()), record.toByteArray(), false);
+    }
+    NodeEngine.noteShutdown(directory, Set.copyOf(ids.values()));
+    for (var each : ids.entrySet()) {
+      var record = ContainerInfo.parseFrom(CheckedFile.read(directory.resolve(each.getValue())));
+      assertThat(record.getState().getRestarting()).isEqualTo(each.getKey().equals("on-failure"));
+    }
   }
 
   @Test

@@ -14,6 +14,7 @@ import java.util.List;
 ///     on them regardless of its variables
 /// @param dnsServers answer for names outside the cluster; empty for the node's name servers
 /// @param bridges its links to the node's own bridge networks, without their names
+/// @param linkLocal with `BRIDGE`: further addresses, each accepted by `Uplinks.isLinkLocal`
 public record AttachRequest(
     String id,
     Mode mode,
@@ -21,7 +22,8 @@ public record AttachRequest(
     List<PortConfig> ports,
     boolean keepTargets,
     List<String> dnsServers,
-    List<Link> bridges) {
+    List<Link> bridges,
+    List<String> linkLocal) {
 
   /// The kind of network.
   public enum Mode {
@@ -41,9 +43,10 @@ public record AttachRequest(
     ports = List.copyOf(ports);
     dnsServers = List.copyOf(dnsServers);
     bridges = List.copyOf(bridges);
+    linkLocal = List.copyOf(linkLocal);
   }
 
-  /// A request without bridge networks.
+  /// A task's request: only one-off containers have the other parts.
   public AttachRequest(
       String id,
       Mode mode,
@@ -51,6 +54,6 @@ public record AttachRequest(
       List<PortConfig> ports,
       boolean keepTargets,
       List<String> dnsServers) {
-    this(id, mode, networks, ports, keepTargets, dnsServers, List.of());
+    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of());
   }
 }

@@ -159,6 +159,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
         SandboxRecord.newBuilder()
             .setBridged(request.mode() == Mode.BRIDGE)
             .addAllNameServers(request.dnsServers())
+            .addAllLinkLocalAddresses(request.linkLocal())
             .addAllPorts(hostPorts.forward(request.id(), request.ports()));
     try {
       return build(request.id(), record.build(), request.networks(), request.bridges());

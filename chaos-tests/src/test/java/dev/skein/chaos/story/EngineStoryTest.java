@@ -264,7 +264,8 @@ final class EngineStoryTest {
                 + " --restart-condition none --health-cmd 'test ! -e /ill' --health-interval 500ms"
                 + " --health-retries 2 ? sleep 999",
             lab.sandbox().orElseThrow().image()));
-    try (var events = start("docker events --since 1 -f event=health_status -f label=com.docker.swarm.task")) {
+    try (var events =
+        start("docker events --since 1 -f event=health_status -f label=com.docker.swarm.task")) {
       events.expect("health_status: healthy");
       var id = sh("docker ps -qf health=healthy");
       assertThat(
@@ -362,12 +363,27 @@ final class EngineStoryTest {
 
   @Test
   void aOneOffContainerReportsItsHealthAndRunsOn() throws Exception {
-    sh("docker run -d --name patient --health-cmd 'test -e /well' --health-interval 500ms --health-retries 1 $IMAGE sleep 999");
+    sh(
+        "docker run -d --name patient --health-cmd 'test -e /well' --health-interval 500ms"
+            + " --health-retries 1 $IMAGE sleep 999");
     var health = "docker inspect -f '{{.State.Status}} {{.State.Health.Status}}' patient";
     eventually(health, "running unhealthy");
     sh("docker exec patient touch /well");
     eventually(health, "running healthy");
     sh("docker rm -f patient");
+  }
+
+  @Test
+  void aLinkLocalAddressLeadsToItsContainerAlone() throws Exception {
+    var run =
+        "docker run -d --network name=bridge,link-local-ip=169.254.%s $IMAGE httpd -f -h /etc";
+    var id = sh(run.formatted("8.8"));
+    eventually(
+        "docker run --rm $IMAGE timeout 10 wget -qO- http://169.254.8.8/hostname",
+        id.substring(0, 12));
+    assertThat(sh(125, run.formatted("8.8 --rm"))).contains("another container has");
+    assertThat(sh(125, run.formatted("64.1"))).contains("reserved");
+    sh("docker rm -f " + id);
   }
 
   @Test
@@ -428,9 +444,7 @@ final class EngineStoryTest {
 
   @Test
   void whatCannotBeHonouredIsRefused() throws Exception {
-    for (var option :
-        List.of(
-            "--privileged", "--pid host", "-p [::1]:1:1",  "--cpu-shares 5")) {
+    for (var option : List.of("--privileged", "--pid host", "-p [::1]:1:1", "--cpu-shares 5")) {
       assertThat(sh(125, "docker run " + option + " $IMAGE true")).contains("not supported");
     }
     assertThat(sh(127, "docker run --rm --name broken $IMAGE nonesuch")).contains("nonesuch");

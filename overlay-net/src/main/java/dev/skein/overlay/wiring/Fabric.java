@@ -163,6 +163,15 @@ public final class Fabric {
     // An ended task may still hold the address that this one gets.
     removeReleased();
     requireAttached(sandbox);
+    for (var address : wanted.getLinkLocalAddressesList()) {
+      if (sandboxes.values().stream()
+          .anyMatch(
+              other ->
+                  !other.equals(sandbox)
+                      && other.record().getLinkLocalAddressesList().contains(address))) {
+        throw new IllegalArgumentException("another container has the address " + address);
+      }
+    }
     var record = wanted.toBuilder();
     if (wanted.getUplink() == 0 && (Uplinks.leadsOut(wanted) || wanted.getPortsCount() > 0)) {
       record.setUplink(

@@ -1,5 +1,7 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.model.Cidr;
+import dev.skein.model.NumericAddress;
 import dev.skein.overlay.kernel.Netlink;
 import dev.skein.overlay.kernel.Router;
 import dev.skein.proto.v1.SandboxRecord;
@@ -7,6 +9,7 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// The routed links between tasks and their node, which carry published ports and outbound traffic.
 /// An uplink's number gives both its name and the task's address. The kernel takes a name only
@@ -47,6 +50,19 @@ public final class Uplinks {
   /// The uplink's name in the task's namespace.
   static String innerName(SandboxRecord record) {
     return record.getBridged() ? "eth0" : "gw0";
+  }
+
+  /// Whether a container may have this further address, which its node then routes to it: an IPv4
+  /// link-local address outside [#RANGE] and the ranges of the clouds' services.
+  public static boolean isLinkLocal(String text) {
+    return NumericAddress.parse(text)
+        .filter(Cidr.parse("169.254.0.0/16")::contains)
+        .filter(
+            address ->
+                Stream.of(RANGE, "169.254.0.0/24", "169.254.168.0/22")
+                    .map(Cidr::parse)
+                    .noneMatch(range -> range.contains(address)))
+        .isPresent();
   }
 
   /// Whether the task may open connections beyond its networks.
@@ -120,6 +136,10 @@ public final class Uplinks {
       host.address(outer, gateway, 32);
       host.setGroup(outer, record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL);
       host.raise(outer);
+      for (var further : record.getLinkLocalAddressesList()) {
+        task.address(inner, CommandWords.address(further), 32);
+        host.route(outer, CommandWords.address(further), 32, null);
+      }
       host.route(outer, address, 32, null);
     }
   }

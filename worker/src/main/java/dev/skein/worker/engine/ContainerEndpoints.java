@@ -7,6 +7,7 @@ import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Attachment;
+import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.ContainerInfo;
@@ -159,6 +160,16 @@ final class ContainerEndpoints {
     require(
         endpoint.getMacAddress().isEmpty() || MAC.matcher(endpoint.getMacAddress()).matches(),
         "invalid MAC address " + endpoint.getMacAddress() + ": use one like 02:42:ac:11:00:02");
+    for (var address : endpoint.getIpamConfig().getLinkLocalIpsList()) {
+      require(
+          network.equals(Networks.BRIDGE),
+          "link-local addresses are supported only in the network \"bridge\"");
+      require(
+          Uplinks.isLinkLocal(address),
+          "the link-local address "
+              + address
+              + " is reserved or not supported: use one like 169.254.8.8");
+    }
     for (var option : endpoint.getDriverOptsMap().keySet()) {
       require(
           !option.startsWith(EFFECTIVE_OPTION),
@@ -169,12 +180,20 @@ final class ContainerEndpoints {
   private static void checkUnbridged(String network, EndpointSettings endpoint) {
     require(network.matches(NAME), "the network " + network + " is not supported");
     require(
-        !endpoint.hasIpamConfig()
+        endpoint.getIpamConfig().getIpv4Address().isEmpty()
+            && endpoint.getIpamConfig().getIpv6Address().isEmpty()
             && endpoint.getLinksCount() == 0
             && endpoint.getMacAddress().isEmpty(),
         "fixed addresses and links are not supported in network "
             + network
             + ": create a network with the driver bridge, and use that");
+  }
+
+  static List<String> linkLocal(NetworkSettings settings) {
+    return settings
+        .getNetworksOrDefault(Networks.BRIDGE, EndpointSettings.getDefaultInstance())
+        .getIpamConfig()
+        .getLinkLocalIpsList();
   }
 
   static Mode mode(NetworkSettings settings) {

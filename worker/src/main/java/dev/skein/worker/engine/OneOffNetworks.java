@@ -80,7 +80,8 @@ final class OneOffNetworks {
                   RunOptions.ports(host.getPortBindingsMap()),
                   false,
                   host.getDnsList(),
-                  given.bridges));
+                  given.bridges,
+                  ContainerEndpoints.linkLocal(wanted)));
     }
     var namespace = attached.namespace();
     return new Joined(

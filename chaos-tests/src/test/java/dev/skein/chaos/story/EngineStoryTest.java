@@ -423,6 +423,23 @@ final class EngineStoryTest {
   }
 
   @Test
+  void anEndThatCouldNotBeRecordedIsHandledOnceTheDiskWorks() throws Exception {
+    sh("docker run -d --name halted --restart unless-stopped $IMAGE sleep 999");
+    var id = sh("docker run -d --name crashed --restart unless-stopped $IMAGE sleep 999");
+    var records = sh("find " + lab.node("w1").data() + " -name one-off");
+    sh("mv %1$s %1$s.away && touch %1$s".formatted(records));
+    try {
+      sh("kill -KILL $(docker inspect -f '{{.State.Pid}}' " + id + ") && docker stop -t 0 halted");
+    } finally {
+      sh("rm %1$s && mv %1$s.away %1$s".formatted(records));
+    }
+    var state = "docker inspect -f '{{.State.Status}} {{.RestartCount}}' ";
+    eventually(state + "halted", "exited 0");
+    eventually(state + "crashed", "running");
+    sh("docker rm -f halted crashed");
+  }
+
+  @Test
   void filesAreCopiedIntoAndOutOfContainersInEveryState() throws Exception {
     sh(
         "mkdir -p gift/deep && head -c 5000000 /dev/urandom > gift/deep/big && ln -s /etc"

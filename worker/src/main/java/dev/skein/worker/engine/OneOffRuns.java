@@ -28,6 +28,8 @@ final class OneOffRuns {
   /// Docker's exit code for a container that could not be started.
   private static final int NOT_STARTED = 128;
 
+  private static final Duration RETRY = Duration.ofSeconds(1);
+
   private final OneOffs oneOffs;
   private final ContainerRuntime runtime;
   private final OneOffNetworks networks;
@@ -40,6 +42,10 @@ final class OneOffRuns {
   private final Map<String, Thread> restarts = new ConcurrentHashMap<>();
 
   private final Map<String, Duration> delays = new ConcurrentHashMap<>();
+
+  /// The containers whose end could not be recorded yet.
+  private final Set<String> unsettled = ConcurrentHashMap.newKeySet();
+
   private volatile boolean closed;
 
   OneOffRuns(
@@ -151,8 +157,30 @@ final class OneOffRuns {
       oneOffs.change(id, change);
     } catch (NoSuchFileException e) {
       forget(id);
-    } catch (IOException | RuntimeRejection | InterruptedException | RuntimeException e) {
+      unsettled.remove(id);
+    } catch (IOException e) {
+      if (unsettled.add(id)) {
+        LOG.warn("cannot tidy up after container {} yet: {}", id, e.getMessage());
+        Thread.startVirtualThread(() -> settleLater(id));
+      }
+    } catch (RuntimeRejection | InterruptedException | RuntimeException e) {
+      unsettled.remove(id);
       LOG.warn("cannot tidy up after container {}: {}", id, e.getMessage());
+    }
+  }
+
+  /// Tries until the container's file can be written, as after a full disk has got room again.
+  private void settleLater(String id) {
+    while (!closed && unsettled.contains(id)) {
+      LockSupport.parkNanos(RETRY.toNanos());
+      change(
+          id,
+          container -> {
+            if (!closed) {
+              settle(container);
+            }
+            unsettled.remove(id);
+          });
     }
   }
 

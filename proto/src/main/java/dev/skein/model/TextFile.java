@@ -52,7 +52,8 @@ public final class TextFile {
           "%s: line %d is not UTF-8: save it as UTF-8"
               .formatted(file, (text + "?").lines().count()));
     }
-    return text;
+    // Files that were joined with `cat` have a mark where each of them began.
+    return text.replace("\n" + MARK, "\n");
   }
 
   /// The [unmarked][#unmarked] content of a file that may also be binary, such as a certificate.

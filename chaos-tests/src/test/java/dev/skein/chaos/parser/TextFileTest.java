@@ -2,6 +2,7 @@ package dev.skein.chaos.parser;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -23,6 +24,11 @@ final class TextFileTest {
   void aByteOrderMarkNamesTheEncodingAndIsNoPartOfTheText(String encoding) throws IOException {
     assertThat(read("\uFEFFcafé\r\n😀\rend\n".getBytes(Charset.forName(encoding))))
         .isEqualTo("café\n😀\nend\n");
+  }
+
+  @Test
+  void joinedFilesLoseAllTheirMarks() throws IOException {
+    assertThat(read("\uFEFFA=1\r\n\uFEFFB=2\r\n".getBytes(UTF_8))).isEqualTo("A=1\nB=2\n");
   }
 
   @Test

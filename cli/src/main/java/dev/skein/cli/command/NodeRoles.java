@@ -78,7 +78,7 @@ final class NodeRoles {
       throw new FailureException("node " + name + " was left as it is");
     }
     boolean manager = role.equals("manager");
-    JsonObject node = client.change(() -> setRole(client, name, role));
+    JsonObject node = client.change(() -> setRole(context, client, name, role));
     if (Json.text(node, "Spec.Role").equals(role)
         && manager == (Json.at(node, "ManagerStatus") != null)) {
       context.println("Node " + name + " is already a " + role + ".");
@@ -95,13 +95,13 @@ final class NodeRoles {
   }
 
   /// Returns the node as it was before the change.
-  private static JsonObject setRole(EngineClient client, String name, String role)
-      throws IOException {
+  private static JsonObject setRole(
+      CommandContext context, EngineClient client, String name, String role) throws IOException {
     JsonObject node = NodeCommands.get(client, name);
     if (!Json.text(node, "Spec.Role").equals(role)) {
       JsonObject spec = Json.object(node, "Spec").deepCopy();
       spec.addProperty("Role", role);
-      NodeCommands.post(client, node, spec);
+      ServiceCommands.warn(context, NodeCommands.post(client, node, spec));
     }
     return node;
   }

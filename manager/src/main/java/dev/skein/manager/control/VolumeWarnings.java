@@ -8,7 +8,6 @@ import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
@@ -71,7 +70,9 @@ final class VolumeWarnings {
     if (has == null) {
       return "%s may now start without its data, which stays in the %s".formatted(replica, where);
     }
-    return before.node(id) != null && after.node(id) == null
+    return before.node(id) != null
+            && after.node(id) == null
+            && ClaimHolders.heir(after, had.node()) == null
         ? "%s has its data in the %s, and waits until that machine joins again; \"skein service update --volume-roaming\" lets it start without the data"
             .formatted(replica, where)
         : null;
@@ -100,9 +101,13 @@ final class VolumeWarnings {
   }
 
   private static Map<Integer, VolumeHomes.Home> homes(ClusterState state, Service service) {
-    var revision = SpecRevision.newBuilder().setTask(service.getSpec().getTaskTemplate());
-    var requirements = Requirements.of(revision.build());
-    return VolumeHomes.of(state, service, requirements.volumes(), requirements::constraintsHold);
+    var requirements = Requirements.of(service);
+    // A node gets the role of its spec only a moment after the command.
+    return VolumeHomes.of(
+        state,
+        service,
+        requirements.volumes(),
+        node -> requirements.constraintsHold(node.toBuilder().clearRole().build()));
   }
 
   /// Where an earlier service of the same name has left the volumes of a new service.

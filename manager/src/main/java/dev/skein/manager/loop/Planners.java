@@ -13,6 +13,7 @@ import dev.skein.manager.reconcile.ReconcilePlanner;
 import dev.skein.manager.reconcile.RunPlanner;
 import dev.skein.manager.restart.EvictPlanner;
 import dev.skein.manager.restart.RestartPlanner;
+import dev.skein.manager.schedule.Requirements;
 import dev.skein.manager.schedule.SchedulePlanner;
 import dev.skein.manager.update.UpdatePlanner;
 import dev.skein.manager.volume.ClaimPlanner;
@@ -31,7 +32,7 @@ public final class Planners {
     var tasks = new TaskFactory(ids);
     return List.of(
         new FeaturePlanner(Features.PROGRAM),
-        new ClaimPlanner(),
+        new ClaimPlanner((service, node) -> Requirements.of(service).constraintsHold(node)),
         new RotationPlanner(),
         new AllocatePlanner(),
         new AddressPlanner(),

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.state.ClusterState;
 import java.util.List;
@@ -65,6 +66,11 @@ public record Requirements(
         placement,
         Features.needs(revision),
         VolumeHomes.volumesOf(task));
+  }
+
+  /// What the task template of a service's present spec asks for.
+  public static Requirements of(Service service) {
+    return of(SpecRevision.newBuilder().setTask(service.getSpec().getTaskTemplate()).build());
   }
 
   /// The nodes to which a service's replicas must return, by slot.

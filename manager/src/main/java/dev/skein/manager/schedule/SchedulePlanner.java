@@ -8,6 +8,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Slot;
 import dev.skein.manager.plan.Updates;
+import dev.skein.manager.volume.ClaimHolders;
 import dev.skein.manager.volume.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
@@ -140,7 +141,15 @@ public final class SchedulePlanner implements Planner {
       var waiting =
           "waiting for node %s, which has its volume %s"
               .formatted(NodeNames.of(home.node()), home.volume());
-      if (state.node(home.node().getId()) == null) {
+      var heir = ClaimHolders.heir(state, home.node());
+      var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
+      if (heir != null && !violated.isEmpty()) {
+        explain(
+            task,
+            waiting
+                + " (its machine joined again as node %s, which does not satisfy %s)"
+                    .formatted(heir.getId(), violated));
+      } else if (state.node(home.node().getId()) == null) {
         explain(
             task,
             waiting

@@ -36,11 +36,22 @@ public final class ClaimHolders {
     return holders;
   }
 
+  /// The node as which the machine of `former` has joined again; null if there is none.
+  public static @Nullable Node heir(ClusterState state, Node former) {
+    if (Lineage.isDown(former)) {
+      for (var node : state.nodes().values()) {
+        if (succeeds(node, former)) {
+          return node;
+        }
+      }
+    }
+    return null;
+  }
+
   /// Whether `heir` is the machine of `former`, which left and joined again. A node that was a
   /// member beside `former` has only a copy of its disk, for example from a machine image.
-  static boolean succeeds(Node heir, Node former) {
-    return Lineage.isDown(former)
-        && heir.getStatus().getState() == NodeState.NODE_STATE_READY
+  private static boolean succeeds(Node heir, Node former) {
+    return heir.getStatus().getState() == NodeState.NODE_STATE_READY
         && heir.getDescription().getFormerNodeIdsList().contains(former.getId())
         && !Times.instant(former.getStatus().getSince())
             .isAfter(Times.instant(heir.getCreatedAt()).plus(OVERLAP_MAX));

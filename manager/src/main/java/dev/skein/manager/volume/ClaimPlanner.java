@@ -1,11 +1,11 @@
 package dev.skein.manager.volume;
 
 import dev.skein.manager.plan.Dirty;
-import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 
 /// Records on each node which replicas last started there with a local volume. The record outlives
@@ -33,6 +34,13 @@ public final class ClaimPlanner implements Planner {
 
   private record Key(String service, String volume) {}
 
+  private final BiPredicate<Service, Node> allows;
+
+  /// @param allows whether a node satisfies a service's constraints
+  public ClaimPlanner(BiPredicate<Service, Node> allows) {
+    this.allows = allows;
+  }
+
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var plan = Plan.builder();
@@ -43,7 +51,7 @@ public final class ClaimPlanner implements Planner {
     var holders = ClaimHolders.of(state);
     var claims = new HashMap<String, List<VolumeClaim>>();
     holders.forEach(node -> claims.put(node.getId(), claims(node, uses)));
-    inherit(holders, claims);
+    inherit(state, holders, claims);
     var removed = new ArrayList<Node>();
     for (var node : holders) {
       var kept = bounded(claims.getOrDefault(node.getId(), List.of()), state);
@@ -68,23 +76,29 @@ public final class ClaimPlanner implements Planner {
 
   /// Gives the claims of each machine's former nodes to its present node. A former node keeps them
   /// until the heir's are stored, because a plan's changes may be committed one by one.
-  private static void inherit(List<Node> holders, Map<String, List<VolumeClaim>> claims) {
+  private void inherit(
+      ClusterState state, List<Node> holders, Map<String, List<VolumeClaim>> claims) {
     for (var former : holders) {
       var left = claims.getOrDefault(former.getId(), List.of());
-      if (left.isEmpty() || !Lineage.isDown(former)) {
+      var heir = left.isEmpty() ? null : ClaimHolders.heir(state, former);
+      if (heir == null) {
         continue;
       }
-      for (var heir : holders) {
-        if (ClaimHolders.succeeds(heir, former)) {
-          claims.merge(heir.getId(), left, ClaimPlanner::merged);
-          var stored = heir.getVolumeClaimsList();
-          if (merged(stored, left).equals(stored)) {
-            claims.remove(former.getId());
-          }
-          break;
-        }
+      var held = left.stream().filter(claim -> wouldRelease(state, claim, former, heir)).toList();
+      var passed = left.stream().filter(claim -> !held.contains(claim)).toList();
+      claims.merge(heir.getId(), passed, ClaimPlanner::merged);
+      var stored = heir.getVolumeClaimsList();
+      if (merged(stored, passed).equals(stored)) {
+        claims.put(former.getId(), held);
       }
     }
+  }
+
+  /// A new node lacks the labels, and may lack the role, that a constraint asks for. A claim on it
+  /// would tie nothing, and the replica would start elsewhere without its data.
+  private boolean wouldRelease(ClusterState state, VolumeClaim claim, Node former, Node heir) {
+    var service = state.serviceByName(claim.getService());
+    return service != null && allows.test(service, former) && !allows.test(service, heir);
   }
 
   private static List<VolumeClaim> merged(List<VolumeClaim> first, List<VolumeClaim> second) {

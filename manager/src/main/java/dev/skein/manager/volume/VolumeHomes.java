@@ -97,10 +97,12 @@ public final class VolumeHomes {
     for (var node : ClaimHolders.of(state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
-            && volumes.contains(claim.getVolume())
-            && allowed.test(node)) {
-          var home = new Home(node, claim.getVolume());
-          claim.getSlotsList().forEach(slot -> homes.putIfAbsent(slot, home));
+            && volumes.contains(claim.getVolume())) {
+          var holder = allowed.test(node) ? node : ClaimHolders.heir(state, node);
+          if (holder != null && allowed.test(holder)) {
+            var home = new Home(holder, claim.getVolume());
+            claim.getSlotsList().forEach(slot -> homes.putIfAbsent(slot, home));
+          }
         }
       }
     }

@@ -190,6 +190,64 @@ class VolumeHomesTest {
     assertThat(node(1)).isEqualTo("z2");
   }
 
+  private void constrain(String constraint) {
+    var spec = stateful("db", "data");
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints(constraint);
+    world.update("db", _ -> spec).work();
+  }
+
+  private void label(String name) {
+    world.node(name, node -> node.setSpec(node.getSpec().toBuilder().putLabels("db", "1")));
+  }
+
+  @Test
+  void aReplicaWaitsWhileItsMachineLacksTheLabelThatItHadBefore() throws Rejection {
+    label("a");
+    label("z");
+    constrain("node.labels.db==1");
+    leave("z");
+    rejoin("z2", "z");
+    assertThat(node(1)).isEmpty();
+    assertThat(reason(1)).endsWith("as node z2, which does not satisfy node.labels.db==1)");
+    assertThat(remove("z")).isEmpty();
+    assertThat(node(1)).isEmpty();
+
+    label("z2");
+    assertThat(node(1)).isEqualTo("z2");
+    assertThat(world.state().cluster().getRemovedNodesList()).isEmpty();
+  }
+
+  @Test
+  void aConstraintThatChangesToTheMachinesNewNodeReleasesNothing() throws Rejection {
+    constrain("node.id==z");
+    leave("z");
+    rejoin("z2", "z");
+    assertThat(node(1)).isEmpty();
+
+    var spec = container();
+    var placement =
+        spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==z");
+    world.update("db", _ -> spec);
+    placement.setConstraints(0, "node.id!=z");
+    assertThat(update(spec)).isEmpty();
+    // These nodes run no containers.
+    constrain("node.id!=z");
+    assertThat(node(1)).isEqualTo("z2");
+  }
+
+  @Test
+  void aChangeOfRoleThatReleasesAReplicaSaysSo() throws Rejection {
+    world.node("z", node -> node.setRole(NodeRole.NODE_ROLE_WORKER));
+    constrain("node.role==worker");
+    var promoted =
+        world.state().node("z").getSpec().toBuilder().setRole(NodeRole.NODE_ROLE_MANAGER);
+    var request = UpdateNodeRequest.newBuilder().setRef("z").setSpec(promoted);
+    assertThat(command(new Mutation.UpdateNode(request.build(), world.now())))
+        .singleElement()
+        .asString()
+        .startsWith("db.1 may now start without its data");
+  }
+
   @Test
   void aCopyOfTheDiskAttractsNoReplica() {
     rejoin("clone", "z");

@@ -103,7 +103,8 @@ final class OneOffs {
     var file = directory.resolve(id);
     try {
       var record = ContainerInfo.parseFrom(CheckedFile.read(file));
-      if (RestartPolicies.isSet(record.getHostConfig())) {
+      // The runtime may not have noticed yet that a container ended long ago.
+      if (holdsNetworks(record) && RestartPolicies.isSet(record.getHostConfig())) {
         CheckedFile.write(file, restarting(record).toByteArray(), true);
       }
     } catch (IOException e) {

@@ -9,7 +9,6 @@ import dev.skein.worker.disk.CheckedFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -51,19 +50,17 @@ final class RestartPoliciesTest {
     assertThat(RestartPolicies.delay(Duration.ofMinutes(1), Duration.ofSeconds(10))).hasMillis(100);
   }
 
-  @Test
-  void aShutdownWithoutAnEngineMarksOnlyContainersWithAPolicy(@TempDir Path directory)
-      throws IOException {
-    var ids = Map.of("on-failure", "a".repeat(64), "no", "b".repeat(64));
-    for (var each : ids.entrySet()) {
-      var record = ContainerInfo.newBuilder().setHostConfig(host(each.getKey(), 0)).build();
-      CheckedFile.write(directory.resolve(each.getValue()), record.toByteArray(), false);
-    }
-    NodeEngine.noteShutdown(directory, Set.copyOf(ids.values()));
-    for (var each : ids.entrySet()) {
-      var record = ContainerInfo.parseFrom(CheckedFile.read(directory.resolve(each.getValue())));
-      assertThat(record.getState().getRestarting()).isEqualTo(each.getKey().equals("on-failure"));
-    }
+  @ParameterizedTest
+  @CsvSource({"on-failure, true, true", "no, true, false", "unless-stopped, false, false"})
+  void aShutdownWithoutAnEngineMarksOnlyStartedContainersWithAPolicy(
+      String policy, boolean started, boolean returns, @TempDir Path directory) throws IOException {
+    var id = "a".repeat(64);
+    var record = ContainerInfo.newBuilder().setHostConfig(host(policy, 0));
+    record.getStateBuilder().setRunning(started);
+    CheckedFile.write(directory.resolve(id), record.build().toByteArray(), false);
+    NodeEngine.noteShutdown(directory, Set.of(id));
+    var after = ContainerInfo.parseFrom(CheckedFile.read(directory.resolve(id)));
+    assertThat(after.getState().getRestarting()).isEqualTo(returns);
   }
 
   @Test

@@ -4,6 +4,7 @@ import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
 import io.grpc.Status;
 import java.net.ConnectException;
+import java.net.NoRouteToHostException;
 import java.util.Objects;
 import java.util.concurrent.TimeoutException;
 
@@ -47,6 +48,13 @@ final class Findings {
     if (failure instanceof ConnectException
         && String.valueOf(failure.getMessage()).contains("refused")) {
       return "connection refused";
+    }
+    if (failure instanceof ConnectException
+        && String.valueOf(failure.getMessage()).contains("timed out")) {
+      return "no answer in time";
+    }
+    if (failure instanceof NoRouteToHostException) {
+      return "no route to host";
     }
     return Objects.requireNonNullElse(
         status.getDescription(),

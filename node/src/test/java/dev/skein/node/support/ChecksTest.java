@@ -7,6 +7,9 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
 import dev.skein.proto.v1.Pong;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.NoRouteToHostException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -36,6 +39,15 @@ class ChecksTest {
   void aQuorumNeedsAllManagersAndOneToSpare(int members, int heard, String expected) {
     var leader = probe(Pong.newBuilder().setMembers(members).setMembersHeard(heard), 0);
     assertThat(result(MemberChecks.quorum(List.of(leader)))).isEqualTo(expected);
+  }
+
+  @Test
+  void aConnectionsFailureIsToldWithoutJavasNames() {
+    assertThat(Findings.reason(new IOException(new NoRouteToHostException())))
+        .isEqualTo("no route to host");
+    var late =
+        new ConnectException("finishConnect(..) failed with error(-110): Connection timed out");
+    assertThat(Findings.reason(late)).isEqualTo("no answer in time");
   }
 
   @Test

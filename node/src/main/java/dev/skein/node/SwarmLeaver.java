@@ -67,7 +67,8 @@ final class SwarmLeaver {
             ? "Removing this node leaves %d managers out of %d. Without a Raft quorum your swarm will be inaccessible. "
                 .formatted(managers - 1, managers)
             : "")
-        + "The only way to restore a swarm that has lost consensus is to reinitialize it with"
+        + "To leave safely, run \"skein node demote\" for this node, and wait until it is a worker."
+        + " The only way to restore a swarm that has lost consensus is to reinitialize it with"
         + " `--force-new-cluster`. Use `--force` to suppress this message.";
   }
 

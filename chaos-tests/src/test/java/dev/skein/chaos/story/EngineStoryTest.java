@@ -362,6 +362,21 @@ final class EngineStoryTest {
   }
 
   @Test
+  void aNetworkWithoutADriverIsLocalOnAWorkerAndForCompose() throws Exception {
+    var create =
+        """
+        export DOCKER_HOST=%s
+        curl -sf -A compose/v2 --unix-socket ${DOCKER_HOST#unix://} -o /dev/null \
+          -H 'Content-Type: application/json' -d '{"Name":"bare"%s}' http://docker/networks/create &&
+          docker network inspect -f '{{.Driver}}' bare && docker network rm bare >/dev/null
+        """;
+    var compose = ",\"Labels\":{\"com.docker.compose.network\":\"default\"}";
+    assertThat(sh(create.formatted("$DOCKER_HOST", ""))).isEqualTo("bridge");
+    assertThat(sh(create.formatted("$SKEIN_HOST", compose))).isEqualTo("bridge");
+    assertThat(sh(create.formatted("$SKEIN_HOST", ""))).isEqualTo("overlay");
+  }
+
+  @Test
   void aOneOffContainerReportsItsHealthAndRunsOn() throws Exception {
     sh(
         "docker run -d --name patient --health-cmd 'test -e /well' --health-interval 500ms"

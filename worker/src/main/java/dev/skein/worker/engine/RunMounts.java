@@ -89,6 +89,8 @@ final class RunMounts {
         case "nocopy" -> mount.getVolumeOptionsBuilder().setNoCopy(true);
         case "private", "rprivate", "shared", "rshared", "slave", "rslave" ->
             mount.getBindOptionsBuilder().setPropagation(option);
+        // Containers get no SELinux labels, so their files need none.
+        case "z", "Z" -> {}
         case "cached", "delegated", "consistent" -> mount.setConsistency(option);
         default ->
             throw new IllegalArgumentException(

@@ -49,7 +49,8 @@ final class RunOptions {
     var host = container.getHostConfig();
     refuseUnsupported(config, host);
     var spec = spec(container);
-    ContainerSettings.check(spec, DriverConfig.getDefaultInstance());
+    var log = DriverConfig.newBuilder().putAllOptions(host.getLogConfig().getConfigMap()).build();
+    ContainerSettings.check(spec, log);
     Mounts.check(spec.getMountsList());
     return new TaskSpec(
         container.getId(),
@@ -61,7 +62,7 @@ final class RunOptions {
         config.hasStopTimeout() ? grace(config.getStopTimeout()) : Defaults.STOP_GRACE_PERIOD,
         new Limits(host.getNanoCpus(), host.getMemory(), Math.max(0, host.getPidsLimit())),
         Metadata.EMPTY,
-        ContainerOptions.of(spec));
+        ContainerOptions.of(spec).withLogDriver(log));
   }
 
   /// @param seconds negative for no limit

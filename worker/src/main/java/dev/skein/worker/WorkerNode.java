@@ -91,7 +91,9 @@ public final class WorkerNode implements AutoCloseable {
       throws IOException {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
-    formerNodeIds = VolumeOwners.succeed(runtimes.volumes(), config.nodeId());
+    formerNodeIds =
+        VolumeOwners.succeed(
+            runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
     networks =
         new NodeNetworks(

@@ -3,6 +3,7 @@ package dev.skein.worker.volume;
 import dev.skein.worker.disk.CheckedFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -24,16 +25,28 @@ public final class VolumeOwners {
 
   /// Records the present node, and returns the former nodes' ids, the latest first. A full disk or
   /// a damaged record does not keep the node from starting.
-  public static List<String> succeed(VolumeStore volumes, String nodeId) {
+  ///
+  /// @param mark a file outside the volumes that says that the record was written. If the record
+  ///     is missing later, so is the volumes' disk, and the store makes no empty volumes.
+  public static List<String> succeed(VolumeStore volumes, String nodeId, Path mark) {
     List<String> former = List.of();
     try {
       var file = volumes.directory().resolve(FILE);
+      if (Files.exists(mark)) {
+        volumes.requireForNew(file);
+        if (!Files.exists(file)) {
+          LOG.warn("{} is missing: is the disk of the volumes mounted?", file);
+          return former;
+        }
+      }
       var stored = read(file);
       former = stored.stream().filter(id -> !id.equals(nodeId)).limit(FORMER_MAX).toList();
       var all = Stream.concat(Stream.of(nodeId), former.stream()).toList();
       if (!all.equals(stored)) {
         CheckedFile.write(file, String.join("\n", all).getBytes(StandardCharsets.UTF_8), true);
       }
+      volumes.requireForNew(file);
+      Files.write(mark, new byte[0]);
     } catch (IOException e) {
       LOG.warn("cannot record that the volumes are this node's: {}", e.toString());
     }
@@ -42,7 +55,9 @@ public final class VolumeOwners {
 
   private static List<String> read(Path file) {
     try {
-      return new String(CheckedFile.read(file), StandardCharsets.UTF_8).lines().toList();
+      return Files.size(file) == 0
+          ? List.of()
+          : new String(CheckedFile.read(file), StandardCharsets.UTF_8).lines().toList();
     } catch (NoSuchFileException e) {
       return List.of();
     } catch (IOException e) {

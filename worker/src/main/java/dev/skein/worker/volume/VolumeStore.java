@@ -46,6 +46,7 @@ public final class VolumeStore {
   private final SecureRandom random = new SecureRandom();
   private final KeyedLock busy = new KeyedLock();
   private @Nullable Map<String, Set<String>> held;
+  private volatile @Nullable Path required;
 
   /// @param root absolute; made with the first volume
   public VolumeStore(Path root, InstantSource clock) {
@@ -85,7 +86,18 @@ public final class VolumeStore {
         });
   }
 
+  /// From now on makes no volume while the file is missing, because its disk is missing then.
+  void requireForNew(Path file) {
+    required = file;
+  }
+
   private Volume make(Volume wanted) throws IOException {
+    var file = required;
+    if (file != null && !exists(wanted.getName()) && !Files.exists(file)) {
+      throw new IOException(
+          "volume %s is not created, because %s is not the directory that this node used before: mount its disk, or run \"touch %s\" to begin with empty volumes"
+              .formatted(wanted.getName(), root, file));
+    }
     // Volumes may hold set-uid programs, and their options passwords.
     makeDirectory(root, "rwx------");
     // Also for a volume whose removal broke off.

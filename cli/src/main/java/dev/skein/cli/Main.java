@@ -78,6 +78,7 @@ public final class Main {
   }
 
   /// Handles `^C` once armed: the shutdown hook wakes the command and waits for its last output.
+  @RealTime
   private static final class ProcessInterrupts implements Interrupts {
     private static final long LOOK_AGAIN_MS = 100;
 

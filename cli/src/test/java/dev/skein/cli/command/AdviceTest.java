@@ -86,6 +86,8 @@ class AdviceTest {
     var advice = Pattern.compile("\\b(?:[Uu]se|[Gg]ive|with|by|[Ss]ee|add|or|and) (--\\S+)");
     var known = options(CommandTree.root());
     Program.GLOBAL.forEach(flag -> known.add(flag.name()));
+    // An option of `docker run`, whose requests the daemon also answers.
+    known.add("rm");
     var suggested = new HashSet<String>();
     for (var message : messages()) {
       advice

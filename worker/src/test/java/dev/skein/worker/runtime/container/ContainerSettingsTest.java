@@ -68,7 +68,7 @@ class ContainerSettingsTest {
         """;
     assertThat(output(custom, "unshare true")).singleElement().asString().contains("No space left");
     assertThatThrownBy(() -> output("privileges {seccomp {mode: 'custom' profile: '[1'}}", "true"))
-        .hasMessageContaining("not JSON in Docker's format");
+        .hasMessageContaining("the seccomp profile is not JSON");
   }
 
   @Test

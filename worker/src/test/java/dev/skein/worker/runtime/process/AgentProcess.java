@@ -1,7 +1,9 @@
 package dev.skein.worker.runtime.process;
 
+import com.google.gson.Gson;
 import com.google.protobuf.Message;
 import dev.skein.model.Defaults;
+import dev.skein.overlay.kernel.OomScore;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogPolicy;
 import java.io.IOException;
@@ -55,6 +57,8 @@ final class AgentProcess {
             AgentProcess.class,
             ProcessRuntime.class,
             Defaults.class,
+            OomScore.class,
+            Gson.class,
             Message.class,
             Logger.class)) {
       var source = Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());

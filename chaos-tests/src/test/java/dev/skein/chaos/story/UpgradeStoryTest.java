@@ -1,6 +1,7 @@
 package dev.skein.chaos.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.chaos.cluster.Await;
@@ -9,6 +10,7 @@ import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.chaos.cluster.Writers;
+import dev.skein.cli.format.Json;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Feature;
 import java.io.IOException;
@@ -36,8 +38,8 @@ final class UpgradeStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final String SERVICE = "upgrade-idle";
 
-  /// A command that needs the newest feature level.
-  private static final String[] NEWEST =
+  /// A command that needs level 5.
+  private static final String[] BACKUPS =
       "swarm update --backup-schedule @yearly --backup-dir /nonexistent --backup-secret newest"
           .split(" ");
 
@@ -96,7 +98,9 @@ final class UpgradeStoryTest {
     if (foundedAt < Features.PROGRAM) {
       for (var leader : List.of(last, first)) {
         first.cli().ok("node", "lead", leader.name());
-        for (var newer : hasSecrets ? List.<String[]>of(NEWEST) : List.of(secret, PORT_OPTION)) {
+        assertThatThrownBy(this::useTheNewestFeature)
+            .hasMessageContaining("update skein on n2, n3");
+        for (var newer : hasSecrets ? List.<String[]>of() : List.of(secret, PORT_OPTION)) {
           assertThat(first.cli().run(newer).toString()).contains("update skein on n2, n3");
         }
       }
@@ -106,7 +110,17 @@ final class UpgradeStoryTest {
     if (!hasSecrets) {
       first.cli().ok(secret);
     }
-    first.cli().ok(NEWEST);
+    first.cli().ok(BACKUPS);
+    useTheNewestFeature();
+  }
+
+  private void useTheNewestFeature() throws IOException {
+    var swarm = first.get("/swarm");
+    var spec = Json.make(swarm, "Spec");
+    Json.make(spec, "TaskDefaults.LogDriver").addProperty("Name", "local");
+    try (var client = first.client()) {
+      client.post("/swarm/update?version=" + Json.number(swarm, "Version.Index", 0), spec);
+    }
   }
 
   @Test

@@ -53,9 +53,15 @@ public final class LocalCluster implements AutoCloseable {
   /// Starts a cluster and waits until every node is ready and every manager takes part.
   public static LocalCluster start(int managers, int workers)
       throws IOException, InterruptedException {
+    return start(launcher(), managers, workers);
+  }
+
+  /// Like the other method, with the daemons of the `skein` script `launcher`.
+  public static LocalCluster start(String launcher, int managers, int workers)
+      throws IOException, InterruptedException {
     var cluster =
         new LocalCluster(
-            new DevCluster(newDirectory(), launcher(), System::nanoTime, Interrupts.NONE));
+            new DevCluster(newDirectory(), launcher, System::nanoTime, Interrupts.NONE));
     try {
       cluster.cluster.up(managers, workers, false);
       cluster.nodes.addAll(cluster.cluster.nodes());

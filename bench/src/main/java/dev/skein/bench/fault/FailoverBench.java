@@ -14,16 +14,18 @@ import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Measures how long a cluster of three managers and two workers takes to recover from SIGKILL.
 ///
 /// - Killing the leader's daemon: until a write through another manager's API is acknowledged.
 ///   Refused writes are sent again.
+/// - Killing the daemons of all managers: from their start until a write is acknowledged.
 /// - Killing a node with all its tasks, like a power failure: until all replicas of a service run
 ///   elsewhere, according to another manager's API.
 ///
-/// Arguments: kills of the leader's daemon (20), kills of other nodes (5), followed by as many of
-/// leading nodes.
+/// Arguments: kills of the leader's daemon (20), kills of each other kind (5), and the `skein`
+/// scripts of the builds to compare (this checkout's).
 @RealTime
 public final class FailoverBench {
   private static final String SERVICE = "sleepers";
@@ -44,11 +46,16 @@ public final class FailoverBench {
     var leaders = args.length > 0 ? Integer.parseInt(args[0]) : 20;
     var nodes = args.length > 1 ? Integer.parseInt(args[1]) : 5;
     Figures.machine();
-    try (var cluster = LocalCluster.start(3, 2)) {
-      var bench = new FailoverBench(cluster);
-      bench.writes(leaders);
-      bench.replicas(nodes, false);
-      bench.replicas(nodes, true);
+    var launchers = Stream.of(args).skip(2).toList();
+    for (var launcher : launchers.isEmpty() ? List.of(LocalCluster.launcher()) : launchers) {
+      Figures.print("program", launcher);
+      try (var cluster = LocalCluster.start(launcher, 3, 2)) {
+        var bench = new FailoverBench(cluster);
+        bench.writes(leaders);
+        bench.allManagers(launcher, nodes);
+        bench.replicas(nodes, false);
+        bench.replicas(nodes, true);
+      }
     }
     Figures.print("load at the end", Figures.load());
   }
@@ -71,6 +78,26 @@ public final class FailoverBench {
       cluster.restart(leader);
     }
     Figures.printTimes("leader killed to next acknowledged write", times);
+  }
+
+  private void allManagers(String launcher, int kills) throws IOException, InterruptedException {
+    var times = new ArrayList<Double>();
+    for (var i = 0; i < kills; i++) {
+      for (var manager : cluster.managers()) {
+        manager.signalDaemon("KILL");
+        LocalCluster.await("a manager does not end", () -> manager.process().isEmpty());
+      }
+      var start = System.nanoTime();
+      for (var manager : cluster.managers()) {
+        manager.start(launcher);
+      }
+      try (var client = cluster.managers().getFirst().client()) {
+        write(client);
+      }
+      times.add(millisSince(start));
+      cluster.awaitReady();
+    }
+    Figures.printTimes("all managers started to next acknowledged write", times);
   }
 
   private void write(EngineClient client) throws IOException, InterruptedException {

@@ -17,8 +17,10 @@ import dev.skein.state.ratis.RaftTiming;
 import dev.skein.state.ratis.RatisLogging;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -126,8 +128,11 @@ class RaftStoreTest {
   void aRestartedManagerHasItsStateFromTheSnapshotAndTheLog() throws IOException {
     start(1);
     var first = awaitLeader();
-    commit(first, set(ChangeSets.create(cluster("c")), ChangeSets.create(service("s", "web"))));
-    first.node().snapshotNow().join();
+    // The group's own first entry counts too.
+    var cluster = cluster("c").toBuilder();
+    cluster.getSpecBuilder().getRaftBuilder().setSnapshotInterval(2);
+    commit(first, set(ChangeSets.create(cluster.build()), ChangeSets.create(service("s", "web"))));
+    await("a snapshot", this::hasSnapshot);
     commit(first, set(ChangeSets.create(task("t", "s", 1))));
     var digest = SnapshotCodec.digest(first.store().state());
     first.node().close();
@@ -136,6 +141,14 @@ class RaftStoreTest {
     var again = awaitLeader();
     assertThat(SnapshotCodec.digest(joined(again.store().read()))).isEqualTo(digest);
     assertThat(again.store().state().taskCountOfService("s")).isEqualTo(1);
+  }
+
+  private boolean hasSnapshot() {
+    try (var files = Files.walk(directory)) {
+      return files.anyMatch(file -> file.getFileName().toString().matches("snapshot\\.[0-9_]+"));
+    } catch (IOException | UncheckedIOException changing) {
+      return false;
+    }
   }
 
   private void start(int size) throws IOException {

@@ -24,7 +24,6 @@ final class Leadership implements AutoCloseable {
   // Owned by the events thread; leadingTerm and removed are also read by the watch.
   private volatile long leadingTerm = NONE;
   private @Nullable String leader;
-  private List<RaftMember> members = List.of();
   private long membersIndex = Long.MIN_VALUE;
   private boolean member;
   private volatile boolean removed;
@@ -89,30 +88,25 @@ final class Leadership implements AutoCloseable {
             return;
           }
           membersIndex = index;
-          if (!now.equals(members)) {
-            members = now;
-            listener.membersChanged(now);
-          }
           boolean included = now.stream().anyMatch(any -> any.id().equals(self));
           // A joining member first sees configurations from before it was added.
-          if (member && !included && !removed) {
-            removed = true;
-            lose();
-            listener.removed();
+          if (member && !included) {
+            remove();
           }
           member = included;
         });
   }
 
   void removed() {
-    post(
-        () -> {
-          if (!removed) {
-            removed = true;
-            lose();
-            listener.removed();
-          }
-        });
+    post(this::remove);
+  }
+
+  private void remove() {
+    if (!removed) {
+      removed = true;
+      lose();
+      listener.removed();
+    }
   }
 
   boolean isRemoved() {

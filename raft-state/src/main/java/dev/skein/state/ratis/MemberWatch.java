@@ -41,7 +41,6 @@ final class MemberWatch implements AutoCloseable {
   /// @param handOver longest time for a leadership transfer
   /// @param failed called once if Raft stopped by itself
   MemberWatch(
-      RaftServer server,
       RaftServer.Division division,
       Membership membership,
       Leadership leadership,
@@ -49,7 +48,7 @@ final class MemberWatch implements AutoCloseable {
       Duration handOver,
       LongSupplier nanoTime,
       Consumer<Throwable> failed) {
-    this.server = server;
+    this.server = division.getRaftServer();
     this.division = division;
     this.membership = membership;
     this.leadership = leadership;
@@ -70,15 +69,10 @@ final class MemberWatch implements AutoCloseable {
     return reconnections.get();
   }
 
-  /// Triggers a check now.
-  void wake() {
-    LockSupport.unpark(thread);
-  }
-
   @Override
   public void close() {
     closed = true;
-    wake();
+    LockSupport.unpark(thread);
   }
 
   private void run() {

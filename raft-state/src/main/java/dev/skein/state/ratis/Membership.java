@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.LongSupplier;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.FollowerInfoProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
@@ -30,21 +30,14 @@ import org.jspecify.annotations.Nullable;
 final class Membership {
   private final RaftServer server;
   private final RaftServer.Division division;
-  private final ClientId client;
-  private final LongSupplier callIds;
+  private final ClientId client = ClientId.randomId();
+  private final AtomicLong callIds = new AtomicLong();
   private final Supplier<RaftException> notLeader;
   private final AtomicBoolean changing = new AtomicBoolean();
 
-  Membership(
-      RaftServer server,
-      RaftServer.Division division,
-      ClientId client,
-      LongSupplier callIds,
-      Supplier<RaftException> notLeader) {
-    this.server = server;
+  Membership(RaftServer.Division division, Supplier<RaftException> notLeader) {
+    this.server = division.getRaftServer();
     this.division = division;
-    this.client = client;
-    this.callIds = callIds;
     this.notLeader = notLeader;
   }
 
@@ -172,7 +165,7 @@ final class Membership {
             client,
             server.getId(),
             group(),
-            callIds.getAsLong(),
+            callIds.incrementAndGet(),
             RaftPeerId.valueOf(id),
             within.toMillis());
     return outcome(
@@ -189,7 +182,7 @@ final class Membership {
     }
     SetConfigurationRequest request =
         new SetConfigurationRequest(
-            client, server.getId(), group(), callIds.getAsLong(), arguments);
+            client, server.getId(), group(), callIds.incrementAndGet(), arguments);
     return outcome(
             "the change of the managers failed",
             submit(() -> server.setConfigurationAsync(request)))

@@ -1,6 +1,5 @@
 package dev.skein.state.ratis;
 
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Events of a member. All calls come from one thread of the node's own, in order; a slow listener
@@ -14,9 +13,6 @@ public interface RaftListener {
 
   /// The leader as this member sees it, `null` while there is none.
   default void leaderChanged(@Nullable String leader) {}
-
-  /// A committed configuration.
-  default void membersChanged(List<RaftMember> members) {}
 
   /// This member was removed from the group; close the node and do not start it again.
   default void removed() {}

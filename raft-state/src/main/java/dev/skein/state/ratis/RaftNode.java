@@ -2,7 +2,6 @@ package dev.skein.state.ratis;
 
 import dev.skein.state.ratis.GroupCommit.Readiness;
 import dev.skein.state.seal.Keyring;
-import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.net.BindException;
@@ -12,7 +11,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -25,23 +23,17 @@ import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
-import org.apache.ratis.protocol.RaftGroup;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeer;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
-import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A member of the Raft group: replicates records, elects, stores, recovers.
+/// A member of the Raft group: replicates records, confirms reads, and tells who leads and who
+/// belongs to the group. A [RatisServer] stores the log and talks to the other members.
 ///
 /// Start it once and close it once. In between, any thread may call the other methods; they never
 /// block on the network or the disk for longer than handing over an entry. Futures complete on the
@@ -51,9 +43,6 @@ public final class RaftNode implements AutoCloseable {
 
   private final RaftConfig config;
   private final LongSupplier nanoTime;
-  private final RaftPeerId self;
-  private final ClientId client;
-  private final AtomicLong callIds = new AtomicLong();
   private final Leadership leadership;
   private final GroupCommit commit;
   private final SealedStateMachine machine;
@@ -61,11 +50,7 @@ public final class RaftNode implements AutoCloseable {
   private final ReadRounds reads;
 
   // Set by start, in this order.
-  private volatile @Nullable StoredMark mark;
-  private volatile @Nullable VoteDurability votes;
-  private volatile @Nullable TermService terms;
-  private volatile @Nullable RaftAcceptor acceptor;
-  private volatile @Nullable RaftServer server;
+  private volatile @Nullable RatisServer server;
   private volatile @Nullable Membership membership;
   private volatile RaftServer.@Nullable Division division;
   private volatile @Nullable MemberWatch watch;
@@ -88,8 +73,6 @@ public final class RaftNode implements AutoCloseable {
     this.config = config;
     this.nanoTime = nanoTime;
     String id = config.self().id();
-    this.self = RaftPeerId.valueOf(id);
-    this.client = ClientId.randomId();
     this.completions =
         Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("raft-results-" + id).factory());
@@ -114,62 +97,24 @@ public final class RaftNode implements AutoCloseable {
   /// @throws BindException if the port is taken
   /// @throws IOException if the disk fails
   public void start() throws IOException {
-    StateDirectory directory = StateDirectory.open(config);
-    LogInspection.check(directory);
-    keepProcessAlive();
-    RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
-    List<RaftPeer> bootstrap = directory.bootstrap().stream().map(Membership::peer).toList();
-    StoredMark noted = StoredMark.open(directory.mark(), this::fail);
-    mark = noted;
-    VoteDurability durability = new VoteDurability(self, directory.current(), noted, this::fail);
-    votes = durability;
+    RatisServer opened = new RatisServer(config, nanoTime, this::fail);
+    server = opened;
+    RaftServer.Division started;
     try {
-      TermService asking =
-          new TermService(
-              config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
-      terms = asking;
-      RaftAcceptor guarding =
-          config.tls() == null
-              ? null
-              : new RaftAcceptor(new ConnectionLimiter(RaftLimits.CONNECTIONS_MAX, nanoTime));
-      acceptor = guarding;
-      RaftServer built =
-          RaftServer.newBuilder()
-              .setServerId(self)
-              .setGroup(RaftGroup.valueOf(group, bootstrap))
-              .setOption(RaftStorage.StartupOption.RECOVER)
-              .setStateMachineRegistry(any -> machine)
-              .setProperties(RatisSettings.properties(config, directory))
-              .setParameters(
-                  RatisSettings.parameters(
-                      config,
-                      new PeerServices(durability, machine, asking, config.tls(), guarding),
-                      nanoTime))
-              .build();
-      server = built;
-      built.start();
-      RaftServer.Division started = built.getDivision(group);
-      Membership known =
-          new Membership(built, started, client, callIds::incrementAndGet, this::notLeader);
-      membership = known;
-      division = started;
-      leadership.members(started.getRaftConf().getLogEntryIndex(), members());
-      MemberWatch looking =
-          new MemberWatch(
-              built,
-              started,
-              known,
-              leadership,
-              commit,
-              config.timing().proposal(),
-              nanoTime,
-              this::fail);
-      watch = looking;
-      looking.start();
-    } catch (IOException | RuntimeException e) {
+      started = opened.start(machine);
+    } catch (IOException e) {
       close();
-      throw startFailure(e);
+      throw e;
     }
+    Membership known = new Membership(started, this::notLeader);
+    membership = known;
+    division = started;
+    leadership.members(started.getRaftConf().getLogEntryIndex(), members());
+    MemberWatch looking =
+        new MemberWatch(
+            started, known, leadership, commit, config.timing().proposal(), nanoTime, this::fail);
+    watch = looking;
+    looking.start();
   }
 
   /// Replicates a record. Records proposed at the same time share log entries; the order of one
@@ -284,50 +229,14 @@ public final class RaftNode implements AutoCloseable {
         : known.transfer(id, config.timing().proposal());
   }
 
-  /// Takes a snapshot now, on any member, and releases the log before it.
-  ///
-  /// @return the index of the snapshot that became durable, or of the latest one if nothing was
-  ///     applied since
-  public CompletableFuture<Long> snapshotNow() {
-    RaftServer running = server;
-    RaftServer.Division known = division;
-    if (running == null || known == null) {
-      return CompletableFuture.failedFuture(notLeader());
-    }
-    CompletableFuture<Long> snapshot = machine.awaitSnapshot();
-    SnapshotManagementRequest request =
-        SnapshotManagementRequest.newCreate(
-            client,
-            self,
-            known.getMemberId().getGroupId(),
-            callIds.incrementAndGet(),
-            config.timing().proposal().toMillis(),
-            1);
-    long before = machine.takeSnapshotCalls();
-    var _ =
-        running
-            .snapshotManagementAsync(request)
-            .whenComplete(
-                (reply, failure) -> {
-                  if (failure != null) {
-                    snapshot.completeExceptionally(failure);
-                  } else if (machine.takeSnapshotCalls() == before) {
-                    machine.releaseAwaiting(null); // Ratis found nothing new to store.
-                  }
-                });
-    return snapshot;
-  }
-
   /// Number of reconnections to all other members for lack of a leader.
   long reconnections() {
-    MemberWatch looking = watch;
-    return looking == null ? 0 : looking.reconnections();
+    return Objects.requireNonNull(watch, "started").reconnections();
   }
 
   /// Votes made durable so far.
   long durableVotes() {
-    VoteDurability known = votes;
-    return known == null ? 0 : known.syncs();
+    return server().votes().syncs();
   }
 
   /// Receipts of the leader's snapshots made durable so far.
@@ -346,29 +255,9 @@ public final class RaftNode implements AutoCloseable {
     }
     commit.close("the manager is stopping");
     machine.awaitEndAfterFailure();
-    RaftServer running = server;
-    try {
-      if (running != null) {
-        running.close();
-      }
-    } catch (IOException e) {
-      LOG.warn("Raft did not close cleanly; the log is safe", e);
-    }
-    VoteDurability durability = votes;
-    if (durability != null) {
-      durability.close();
-    }
-    TermService asking = terms;
-    if (asking != null) {
-      asking.close();
-    }
-    RaftAcceptor guarding = acceptor;
-    if (guarding != null) {
-      guarding.close();
-    }
-    StoredMark noted = mark;
-    if (noted != null) {
-      noted.close();
+    RatisServer opened = server;
+    if (opened != null) {
+      opened.close();
     }
     leadership.close();
     completions.shutdown();
@@ -414,7 +303,11 @@ public final class RaftNode implements AutoCloseable {
   }
 
   private CompletableFuture<Long> term(RaftMember member) {
-    return Objects.requireNonNull(terms, "started").term(member);
+    return server().terms().term(member);
+  }
+
+  private RatisServer server() {
+    return Objects.requireNonNull(server, "started");
   }
 
   private boolean leads(long term) {
@@ -429,13 +322,6 @@ public final class RaftNode implements AutoCloseable {
   private RaftException notLeader() {
     String hint = leader().filter(id -> !id.equals(config.self().id())).orElse(null);
     return new RaftException.NotLeader(hint);
-  }
-
-  private void wakeWatch() {
-    MemberWatch looking = watch;
-    if (looking != null) {
-      looking.wake();
-    }
   }
 
   private void complete(Runnable task) {
@@ -455,39 +341,11 @@ public final class RaftNode implements AutoCloseable {
     }
   }
 
-  private IOException startFailure(Exception failure) {
-    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      if (cause instanceof RaftStorageException
-          || cause instanceof SealException
-          || cause instanceof NewerStateException) {
-        return (IOException) cause;
-      }
-      if (cause instanceof ExitUtils.ExitException) {
-        Throwable reason = cause.getCause() == null ? cause : cause.getCause();
-        IOException taken =
-            new BindException(
-                "cannot listen on %s:%d: %s"
-                    .formatted(config.listenHost(), config.self().port(), reason.getMessage()));
-        taken.initCause(failure);
-        return taken;
-      }
-    }
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-    return new IOException(
-        "cannot start Raft in " + config.directory() + ": " + (cause == null ? failure : cause),
-        failure);
-  }
-
-  /// Keeps Ratis from ending the whole process when a port is taken or one of its threads dies.
-  private static void keepProcessAlive() {
-    Thread.UncaughtExceptionHandler ours = Thread.getDefaultUncaughtExceptionHandler();
-    ExitUtils.disableSystemExit();
-    ExitUtils.setTerminateOnUncaughtException(false);
-    Thread.setDefaultUncaughtExceptionHandler(ours);
-  }
-
   /// Hands entries to Ratis, in this process and on the calling thread.
   private final class EntryLog implements GroupCommit.Log {
+    private final ClientId client = ClientId.randomId();
+    private final AtomicLong callIds = new AtomicLong();
+
     @Override
     public Readiness readiness() {
       return RaftNode.this.readiness();
@@ -503,7 +361,7 @@ public final class RaftNode implements AutoCloseable {
       RaftClientRequest request =
           RaftClientRequest.newBuilder()
               .setClientId(client)
-              .setServerId(self)
+              .setServerId(running.getId())
               .setGroupId(running.getMemberId().getGroupId())
               .setCallId(callIds.incrementAndGet())
               .setMessage(batch)
@@ -544,22 +402,19 @@ public final class RaftNode implements AutoCloseable {
 
     @Override
     public void stored(long index) {
-      StoredMark noted = mark;
-      if (noted != null) {
-        noted.entry(index);
-      }
+      server().mark().entry(index);
     }
 
     @Override
     public void leaderReady(long term) {
       leadership.ready(term);
-      wakeWatch();
+      complete(commit::drain);
     }
 
     @Override
     public void notLeader() {
       leadership.lost();
-      wakeWatch();
+      complete(commit::drain);
     }
 
     @Override
@@ -569,19 +424,13 @@ public final class RaftNode implements AutoCloseable {
 
     @Override
     public void configurationStored(long index) {
-      StoredMark noted = mark;
-      if (noted != null) {
-        noted.configuration(index);
-      }
+      server().mark().configuration(index);
     }
 
     @Override
     public void configured(long index, List<RaftMember> members) {
       leadership.members(index, members);
-      TermService asking = terms;
-      if (asking != null) {
-        asking.retain(members);
-      }
+      server().terms().retain(members);
     }
 
     @Override

@@ -4,7 +4,6 @@ import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.ClosedByInterruptException;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -15,7 +14,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
@@ -82,9 +80,6 @@ final class SealedStateMachine extends BaseStateMachine {
   private final SnapshotFiles files;
   private final ExecutorService snapshotWriter;
   private final AtomicBoolean writing = new AtomicBoolean();
-  private final AtomicLong snapshotCalls = new AtomicLong();
-  private final List<CompletableFuture<Long>> awaiting = new ArrayList<>();
-
   private final CountDownLatch closed = new CountDownLatch(1);
   private volatile @Nullable SnapshotTakeover takeover;
   private volatile boolean applyFailed;
@@ -341,46 +336,6 @@ final class SealedStateMachine extends BaseStateMachine {
             cause));
   }
 
-  /// Called by Ratis on its updater thread, for [#awaitSnapshot] only.
-  @Override
-  public long takeSnapshot() {
-    snapshotCalls.incrementAndGet();
-    capture();
-    SnapshotInfo latest = getLatestSnapshot();
-    return latest == null ? -1 : latest.getIndex();
-  }
-
-  /// How often Ratis asked for a snapshot.
-  long takeSnapshotCalls() {
-    return snapshotCalls.get();
-  }
-
-  /// The index of the next snapshot that becomes durable.
-  CompletableFuture<Long> awaitSnapshot() {
-    CompletableFuture<Long> next = new CompletableFuture<>();
-    synchronized (awaiting) {
-      awaiting.add(next);
-    }
-    return next;
-  }
-
-  /// Completes all futures that wait for a snapshot: the latest is up to date, or none will come.
-  void releaseAwaiting(@Nullable Throwable failure) {
-    List<CompletableFuture<Long>> released;
-    synchronized (awaiting) {
-      released = List.copyOf(awaiting);
-      awaiting.clear();
-    }
-    SnapshotInfo latest = getLatestSnapshot();
-    for (CompletableFuture<Long> future : released) {
-      if (failure == null) {
-        future.complete(latest == null ? -1 : latest.getIndex());
-      } else {
-        future.completeExceptionally(failure);
-      }
-    }
-  }
-
   private void capture() {
     if (!writing.compareAndSet(false, true)) {
       return; // The snapshot being written is recent enough.
@@ -397,25 +352,21 @@ final class SealedStateMachine extends BaseStateMachine {
   }
 
   private void write(TermIndex at, MachineSnapshot snapshot) {
-    Throwable failure = null;
     try {
       files.write(at, snapshot);
       events.snapshotted(at.getIndex());
     } catch (IOException | RuntimeException e) {
       // Nothing is lost: the log stays until a later snapshot succeeds.
       LOG.warn("cannot write the snapshot at entry {}; the next will be tried later", at, e);
-      failure = e;
     } finally {
       writing.set(false);
     }
-    releaseAwaiting(failure);
   }
 
   @Override
   public void close() throws IOException {
     closed.countDown();
     snapshotWriter.shutdown();
-    releaseAwaiting(new RaftException.Unavailable("the manager is stopping", false, null));
     super.close();
   }
 }

@@ -160,8 +160,7 @@ final class RaftNodeTest {
       }
       // Another one may lead by now: a leader whose disk hangs hands over.
       Member leader = cluster.awaitLeader(away.id.id());
-      long snapshot = leader.node.snapshotNow().get(60, TimeUnit.SECONDS);
-      assertThat(snapshot).isPositive();
+      cluster.putAndSnapshot("full", "1", List.of(leader));
       TestCluster.await("the purge", () -> !hasSegmentFromZero(leader));
 
       Member back = cluster.restart(away.id.id());

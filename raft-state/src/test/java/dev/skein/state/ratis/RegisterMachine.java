@@ -18,6 +18,8 @@ final class RegisterMachine implements ReplicatedMachine {
 
   private volatile Map<String, String> values = new TreeMap<>();
   private volatile long index = -1;
+  private volatile String snapshotKey = "";
+  private boolean snapshotDue;
   private final AtomicInteger restores = new AtomicInteger();
 
   static byte[] put(String key, String value) {
@@ -36,6 +38,16 @@ final class RegisterMachine implements ReplicatedMachine {
     return restores.get();
   }
 
+  /// Asks for a snapshot after each entry that ends with this key.
+  void snapshotAfter(String key) {
+    snapshotKey = key;
+  }
+
+  @Override
+  public int snapshotEntries() {
+    return snapshotDue ? 1 : 0;
+  }
+
   @Override
   public List<?> apply(long at, List<byte[]> records) {
     ascend(at);
@@ -44,6 +56,7 @@ final class RegisterMachine implements ReplicatedMachine {
     for (byte[] record : records) {
       String[] pair = new String(record, StandardCharsets.UTF_8).split("=", 2);
       String old = next.put(pair[0], pair[1]);
+      snapshotDue = pair[0].equals(snapshotKey) && !snapshotKey.isEmpty();
       before.add(old == null ? "" : old);
     }
     values = next;

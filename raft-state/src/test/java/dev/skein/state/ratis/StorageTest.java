@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
 import org.jspecify.annotations.Nullable;
@@ -33,10 +32,7 @@ final class StorageTest {
       for (int i = 0; i < 20; i++) {
         cluster.put("k" + i, SECRET);
       }
-      cluster.awaitEverywhere("k19", SECRET);
-      for (Member member : cluster.members.values()) {
-        member.node.snapshotNow().get(60, TimeUnit.SECONDS);
-      }
+      cluster.putAndSnapshot("last", SECRET);
     }
     int files = 0;
     for (Path file : files()) {
@@ -51,9 +47,8 @@ final class StorageTest {
   @Test
   void whatIsStoredCanBeReadWithoutALeader() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
-      cluster.put("snapshot", "1");
+      cluster.putAndSnapshot("snapshot", "1");
       Member only = cluster.awaitLeader();
-      only.node.snapshotNow().get(60, TimeUnit.SECONDS);
       cluster.put("log", "2");
 
       RegisterMachine running = new RegisterMachine();
@@ -70,9 +65,8 @@ final class StorageTest {
   @Test
   void aSnapshotOfANewerProgramIsNoDamage() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
-      cluster.put(RegisterMachine.NEWER, "1");
+      cluster.putAndSnapshot(RegisterMachine.NEWER, "1");
       Member only = cluster.awaitLeader();
-      only.node.snapshotNow().get(60, TimeUnit.SECONDS);
       cluster.stopAll();
       assertThatThrownBy(() -> cluster.start(only.id, List.of()))
           .isInstanceOf(NewerStateException.class)
@@ -118,10 +112,9 @@ final class StorageTest {
       Path directory = Files.createDirectory(root.resolve("t" + truncate));
       RaftMember member;
       try (TestCluster cluster = TestCluster.of(1, directory)) {
-        cluster.put("a", "1");
+        cluster.putAndSnapshot("a", "1");
         Member only = cluster.awaitLeader();
         member = only.id;
-        only.node.snapshotNow().get(60, TimeUnit.SECONDS);
         cluster.stopAll();
         Path snapshot;
         try (Stream<Path> all = Files.walk(directory)) {
@@ -148,10 +141,9 @@ final class StorageTest {
   void whatAnInterruptedTakeoverOfASnapshotLeftIsClearedUp() throws Exception {
     RaftMember member;
     try (TestCluster cluster = TestCluster.of(1, root)) {
-      cluster.put("a", SECRET);
+      cluster.putAndSnapshot("a", SECRET);
       Member only = cluster.awaitLeader();
       member = only.id;
-      only.node.snapshotNow().get(60, TimeUnit.SECONDS);
       cluster.stopAll();
       Path snapshots = Objects.requireNonNull(only("snapshot.").getParent());
       Path group = Objects.requireNonNull(snapshots.getParent());

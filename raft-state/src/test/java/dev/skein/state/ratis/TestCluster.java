@@ -2,12 +2,14 @@ package dev.skein.state.ratis;
 
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -193,6 +195,28 @@ final class TestCluster implements AutoCloseable {
       } catch (InterruptedException | TimeoutException e) {
         throw new AssertionError("no outcome for " + key, e);
       }
+    }
+  }
+
+  /// Puts a new key, and waits until each of `holders` has a snapshot that ends with it.
+  void putAndSnapshot(String key, String value, Collection<Member> holders) {
+    holders.forEach(member -> member.machine.snapshotAfter(key));
+    long index = put(key, value).index();
+    for (Member member : holders) {
+      await("a snapshot on " + member.id.id(), () -> latestSnapshot(member) >= index);
+    }
+  }
+
+  void putAndSnapshot(String key, String value) {
+    putAndSnapshot(key, value, members.values());
+  }
+
+  private long latestSnapshot(Member member) {
+    try {
+      return SnapshotFiles.latest(StateDirectory.read(directory(member.id.id())).snapshots())
+          .getIndex();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

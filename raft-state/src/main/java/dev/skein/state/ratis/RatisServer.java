@@ -1,0 +1,147 @@
+package dev.skein.state.ratis;
+
+import dev.skein.state.seal.SealException;
+import java.io.IOException;
+import java.net.BindException;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.util.ExitUtils;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Starts and stops one member's Ratis server, with the parts that guard its files and its port.
+/// Start it once and close it once, also if the start has failed.
+final class RatisServer implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(RatisServer.class);
+
+  private final RaftConfig config;
+  private final LongSupplier nanoTime;
+  private final RaftPeerId self;
+  private final StateDirectory directory;
+  private final TermService terms;
+  private final StoredMark mark;
+  private final VoteDurability votes;
+  private final @Nullable RaftAcceptor acceptor;
+  private volatile @Nullable RaftServer server;
+  private volatile RaftServer.@Nullable Division division;
+
+  /// Checks and opens the directory.
+  ///
+  /// @param failure called when the disk fails later
+  /// @throws RaftStorageException if the directory's state must not be served
+  RatisServer(RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure)
+      throws IOException {
+    this.config = config;
+    this.nanoTime = nanoTime;
+    self = RaftPeerId.valueOf(config.self().id());
+    directory = StateDirectory.open(config);
+    LogInspection.check(directory);
+    terms =
+        new TermService(
+            config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
+    mark = StoredMark.open(directory.mark(), failure);
+    votes = new VoteDurability(self, directory.current(), mark, failure);
+    acceptor =
+        config.tls() == null
+            ? null
+            : new RaftAcceptor(new ConnectionLimiter(RaftLimits.CONNECTIONS_MAX, nanoTime));
+  }
+
+  /// Loads the state into `machine`, opens the port and joins the group.
+  ///
+  /// @throws IOException see [RaftNode#start]
+  RaftServer.Division start(SealedStateMachine machine) throws IOException {
+    keepProcessAlive();
+    RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
+    List<RaftPeer> bootstrap = directory.bootstrap().stream().map(Membership::peer).toList();
+    PeerServices services = new PeerServices(votes, machine, terms, config.tls(), acceptor);
+    try {
+      RaftServer built =
+          RaftServer.newBuilder()
+              .setServerId(self)
+              .setGroup(RaftGroup.valueOf(group, bootstrap))
+              .setOption(RaftStorage.StartupOption.RECOVER)
+              .setStateMachineRegistry(any -> machine)
+              .setProperties(RatisSettings.properties(config, directory))
+              .setParameters(RatisSettings.parameters(config, services, nanoTime))
+              .build();
+      server = built;
+      built.start();
+      RaftServer.Division started = built.getDivision(group);
+      division = started;
+      return started;
+    } catch (IOException | RuntimeException e) {
+      throw startFailure(e);
+    }
+  }
+
+  TermService terms() {
+    return terms;
+  }
+
+  StoredMark mark() {
+    return mark;
+  }
+
+  VoteDurability votes() {
+    return votes;
+  }
+
+  @Override
+  public void close() {
+    RaftServer running = server;
+    try {
+      if (running != null) {
+        running.close();
+      }
+    } catch (IOException e) {
+      LOG.warn("Raft did not close cleanly; the log is safe", e);
+    }
+    votes.close();
+    terms.close();
+    if (acceptor != null) {
+      acceptor.close();
+    }
+    mark.close();
+  }
+
+  private IOException startFailure(Exception failure) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof RaftStorageException
+          || cause instanceof SealException
+          || cause instanceof NewerStateException) {
+        return (IOException) cause;
+      }
+      if (cause instanceof ExitUtils.ExitException) {
+        Throwable reason = cause.getCause() == null ? cause : cause.getCause();
+        IOException taken =
+            new BindException(
+                "cannot listen on %s:%d: %s"
+                    .formatted(config.listenHost(), config.self().port(), reason.getMessage()));
+        taken.initCause(failure);
+        return taken;
+      }
+    }
+    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    return new IOException(
+        "cannot start Raft in " + config.directory() + ": " + (cause == null ? failure : cause),
+        failure);
+  }
+
+  /// Keeps Ratis from ending the whole process when a port is taken or one of its threads dies.
+  private static void keepProcessAlive() {
+    Thread.UncaughtExceptionHandler ours = Thread.getDefaultUncaughtExceptionHandler();
+    ExitUtils.disableSystemExit();
+    ExitUtils.setTerminateOnUncaughtException(false);
+    Thread.setDefaultUncaughtExceptionHandler(ours);
+  }
+}

@@ -12,6 +12,7 @@ import dev.skein.cli.dev.SystemCommand;
 import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,44 +20,46 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// A swarm of one manager and two workers, each with its own network namespace and containerd.
-/// Skein's and Docker's differ only in the launcher: all else goes through Docker's API.
+/// A swarm whose nodes each have their own network namespace and containerd. Skein's and Docker's
+/// differ only in the launcher: all else goes through Docker's API.
 @RealTime
 final class Contender implements AutoCloseable {
   /// Docker's default; Skein's own is shorter.
   private static final String SPEC = "{\"Dispatcher\": {\"HeartbeatPeriod\": 5000000000}}";
 
+  private final Path launcher;
   private final DevCluster cluster;
   private final Sandbox sandbox;
 
   /// @param launcher the `skein` script, or `bench/dockerd`
   Contender(Path launcher) throws IOException {
+    this.launcher = launcher;
     var root = Files.createTempDirectory(Path.of("/var/tmp"), "swarm");
     cluster = new DevCluster(root, launcher.toString(), System::nanoTime, Interrupts.NONE);
     sandbox = Sandbox.create(root.resolve("sandbox"));
+    Runtime.getRuntime().addShutdownHook(new Thread(this::closeOnExit));
+  }
+
+  private boolean isDocker() {
+    return launcher.endsWith("dockerd");
   }
 
   /// Starts the nodes, and pulls the image on each.
-  ///
-  /// @param ownContainerd whether the daemon starts a containerd by itself
-  void start(boolean ownContainerd) throws IOException {
+  void start(int managers, int workers) throws IOException {
     cluster.up(
-        1,
-        2,
-        true,
-        JsonParser.parseString(SPEC).getAsJsonObject(),
-        node -> prepare(node, ownContainerd));
+        managers, workers, true, JsonParser.parseString(SPEC).getAsJsonObject(), this::prepare);
     for (var node : nodes()) {
       pull(node, sandbox.image());
     }
   }
 
-  private Map<String, String> prepare(DevNode node, boolean ownContainerd) throws IOException {
+  private Map<String, String> prepare(DevNode node) throws IOException {
     // The machine's own disk takes the place of the node's small, slow one.
     Isolation.unmount(node);
     SystemCommand.run("mount", "--bind", node.data().toString(), node.data().toString());
     var variables = sandbox.add(node.name(), node.inside());
-    if (ownContainerd) {
+    if (isDocker()) {
+      // It starts a containerd by itself.
       sandbox.containerd(node.name()).server().kill();
     }
     return variables;
@@ -123,6 +126,17 @@ final class Contender implements AutoCloseable {
         Sandbox.remove(sandbox.directory());
       }
       FileTree.delete(cluster.root());
+      if (isDocker()) {
+        SystemCommand.run(launcher.toString(), "tidy");
+      }
+    }
+  }
+
+  private void closeOnExit() {
+    try {
+      close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 }

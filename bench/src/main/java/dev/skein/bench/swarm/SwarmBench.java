@@ -1,11 +1,11 @@
 package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
+import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -52,20 +52,15 @@ public final class SwarmBench {
   /// Runs all rows on both, and prints them side by side. Then throws if a row of Skein failed.
   public static void main(String[] args) throws IOException {
     var sizes = new Sizes(number(args, 0, 2), number(args, 1, 10), number(args, 2, 200));
-    var launcher =
-        Path.of(Objects.requireNonNull(System.getenv("SKEIN_LAUNCHER"), "use bench/run"));
+    var launcher = Path.of(LocalCluster.launcher());
     var dockerd = launcher.resolveSibling("bench/dockerd");
     Figures.machine();
     Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
-    var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, false, sizes);
-    try {
-      var docker = run(dockerd, true, sizes);
-      Figures.print(
-          "median (least-most)", "%-22s %-22s Docker/Skein".formatted("Skein", "Docker Swarm"));
-      skein.forEach((row, own) -> print(row, own, Objects.requireNonNull(docker.get(row))));
-    } finally {
-      SystemCommand.run(dockerd.toString(), "tidy");
-    }
+    var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, sizes);
+    var docker = run(dockerd, sizes);
+    Figures.print(
+        "median (least-most)", "%-22s %-22s Docker/Skein".formatted("Skein", "Docker Swarm"));
+    skein.forEach((row, own) -> print(row, own, Objects.requireNonNull(docker.get(row))));
     var failed =
         skein.entrySet().stream()
             .filter(row -> row.getValue().isEmpty())
@@ -76,7 +71,7 @@ public final class SwarmBench {
     }
   }
 
-  private static int number(String[] args, int index, int otherwise) {
+  static int number(String[] args, int index, int otherwise) {
     return args.length > index ? Integer.parseInt(args[index]) : otherwise;
   }
 
@@ -96,27 +91,13 @@ public final class SwarmBench {
         .formatted(Figures.median(values), Figures.percentile(values, 0), Figures.max(values));
   }
 
-  private static Map<String, List<Double>> run(Path launcher, boolean ownContainerd, Sizes sizes)
-      throws IOException {
+  private static Map<String, List<Double>> run(Path launcher, Sizes sizes) throws IOException {
     try (var swarm = new Contender(launcher)) {
-      closeOnInterrupt(swarm);
-      swarm.start(ownContainerd);
+      swarm.start(1, 2);
       var bench = new SwarmBench(String.valueOf(launcher.getFileName()), swarm);
       bench.measure(sizes);
       return bench.rows;
     }
-  }
-
-  private static void closeOnInterrupt(Contender swarm) {
-    Runnable close =
-        () -> {
-          try {
-            swarm.close();
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        };
-    Runtime.getRuntime().addShutdownHook(new Thread(close));
   }
 
   private void measure(Sizes sizes) throws IOException {

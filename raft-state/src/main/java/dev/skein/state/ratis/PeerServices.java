@@ -6,6 +6,7 @@ import java.security.cert.X509Certificate;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
@@ -17,6 +18,7 @@ import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCall;
 import org.apache.ratis.thirdparty.io.grpc.Grpc;
 import org.apache.ratis.thirdparty.io.grpc.Metadata;
 import org.apache.ratis.thirdparty.io.grpc.ServerCall;
+import org.apache.ratis.thirdparty.io.grpc.ServerCallExecutorSupplier;
 import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
 import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 import org.apache.ratis.thirdparty.io.grpc.ServerTransportFilter;
@@ -30,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Checks the certificate of each connection again: TLS skips that when it resumes a session, and
 /// the certificate may have expired since.
-final class PeerServices implements GrpcServices.Customizer, ServerInterceptor {
+final class PeerServices
+    implements GrpcServices.Customizer, ServerCallExecutorSupplier, ServerInterceptor {
   private static final String KEY_TYPE = "EC";
   private static final Attributes.Key<String> REFUSAL = Attributes.Key.create("skein-refusal");
 
@@ -68,9 +71,18 @@ final class PeerServices implements GrpcServices.Customizer, ServerInterceptor {
     }
     builder
         .addService(terms.definition())
+        .callExecutor(this)
         .intercept(this)
         .keepAliveTime(RaftLimits.IDLE_PROBE.toSeconds(), TimeUnit.SECONDS);
     return acceptor == null ? builder : acceptor.guard(builder);
+  }
+
+  /// Terms are told on the network thread, because every read waits for them.
+  @Override
+  public <Q, R> @Nullable Executor getExecutor(ServerCall<Q, R> call, Metadata headers) {
+    return TermService.NAME.equals(call.getMethodDescriptor().getServiceName())
+        ? Runnable::run
+        : null;
   }
 
   @Override

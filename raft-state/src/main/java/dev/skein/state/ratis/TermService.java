@@ -5,8 +5,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
@@ -15,16 +13,12 @@ import org.apache.ratis.grpc.GrpcUtil;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.Int64Value;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
-import org.apache.ratis.thirdparty.io.grpc.CallOptions;
-import org.apache.ratis.thirdparty.io.grpc.ManagedChannel;
+import org.apache.ratis.thirdparty.io.grpc.Metadata;
 import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor;
+import org.apache.ratis.thirdparty.io.grpc.ServerCall;
 import org.apache.ratis.thirdparty.io.grpc.ServerServiceDefinition;
 import org.apache.ratis.thirdparty.io.grpc.Status;
-import org.apache.ratis.thirdparty.io.grpc.netty.NettyChannelBuilder;
 import org.apache.ratis.thirdparty.io.grpc.protobuf.ProtoUtils;
-import org.apache.ratis.thirdparty.io.grpc.stub.ClientCalls;
-import org.apache.ratis.thirdparty.io.grpc.stub.ServerCalls;
-import org.apache.ratis.thirdparty.io.grpc.stub.StreamObserver;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslContext;
 import org.jspecify.annotations.Nullable;
 
@@ -33,14 +27,12 @@ import org.jspecify.annotations.Nullable;
 final class TermService implements ReadRounds.Peers, AutoCloseable {
   static final String NAME = "skein.raft.Terms";
 
-  /// The request names the member it is for: another member at its address must not answer.
-  private static final MethodDescriptor<StringValue, Int64Value> TERM =
-      MethodDescriptor.<StringValue, Int64Value>newBuilder()
-          .setType(MethodDescriptor.MethodType.UNARY)
-          .setFullMethodName(MethodDescriptor.generateFullMethodName(NAME, "Term"))
-          .setRequestMarshaller(ProtoUtils.marshaller(StringValue.getDefaultInstance()))
-          .setResponseMarshaller(ProtoUtils.marshaller(Int64Value.getDefaultInstance()))
-          .build();
+  /// Any number of questions, each answered in turn. A question names the member it is for: another
+  /// member at its address must not answer.
+  static final MethodDescriptor<StringValue, Int64Value> TERMS = method("Terms");
+
+  /// The same with one question, which is all that earlier releases ask and answer.
+  static final MethodDescriptor<StringValue, Int64Value> TERM = method("Term");
 
   private final String self;
   private final Supplier<RaftServer.@Nullable Division> division;
@@ -49,7 +41,7 @@ final class TermService implements ReadRounds.Peers, AutoCloseable {
 
   private final Object lock = new Object();
   // Guarded by lock.
-  private final Map<RaftMember, Connection> connections = new HashMap<>();
+  private final Map<RaftMember, TermConnection> connections = new HashMap<>();
   private boolean closed;
 
   /// @param division of this member, null before it has started
@@ -67,27 +59,57 @@ final class TermService implements ReadRounds.Peers, AutoCloseable {
     this.tls = tls == null ? null : GrpcUtil.buildSslContextForClient(tls);
   }
 
-  // ---- Answering
-
-  ServerServiceDefinition definition() {
-    return ServerServiceDefinition.builder(NAME)
-        .addMethod(TERM, ServerCalls.asyncUnaryCall(this::answer))
+  private static MethodDescriptor<StringValue, Int64Value> method(String name) {
+    return MethodDescriptor.<StringValue, Int64Value>newBuilder()
+        .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
+        .setFullMethodName(MethodDescriptor.generateFullMethodName(NAME, name))
+        .setRequestMarshaller(ProtoUtils.marshaller(StringValue.getDefaultInstance()))
+        .setResponseMarshaller(ProtoUtils.marshaller(Int64Value.getDefaultInstance()))
         .build();
   }
 
-  private void answer(StringValue asked, StreamObserver<Int64Value> answer) {
-    RaftServer.Division running = division.get();
-    if (!asked.getValue().equals(self)) {
-      answer.onError(
-          Status.FAILED_PRECONDITION
-              .withDescription("this is " + self + ", not " + asked.getValue())
-              .asException());
-    } else if (running == null || !running.getInfo().isAlive()) {
-      answer.onError(Status.UNAVAILABLE.withDescription("Raft does not run").asException());
-    } else {
-      answer.onNext(Int64Value.of(running.getInfo().getCurrentTerm()));
-      answer.onCompleted();
-    }
+  // ---- Answering
+
+  /// Its calls never block.
+  ServerServiceDefinition definition() {
+    return ServerServiceDefinition.builder(NAME)
+        .addMethod(TERMS, this::answer)
+        .addMethod(TERM, this::answer)
+        .build();
+  }
+
+  private ServerCall.Listener<StringValue> answer(
+      ServerCall<StringValue, Int64Value> call, Metadata headers) {
+    call.sendHeaders(new Metadata());
+    call.request(1);
+    return new ServerCall.Listener<>() {
+      private boolean refused;
+
+      @Override
+      public void onMessage(StringValue asked) {
+        RaftServer.Division running = division.get();
+        if (!asked.getValue().equals(self)) {
+          refuse(Status.FAILED_PRECONDITION, "this is " + self + ", not " + asked.getValue());
+        } else if (running == null || !running.getInfo().isAlive()) {
+          refuse(Status.UNAVAILABLE, "Raft does not run");
+        } else {
+          call.sendMessage(Int64Value.of(running.getInfo().getCurrentTerm()));
+          call.request(1);
+        }
+      }
+
+      private void refuse(Status status, String reason) {
+        refused = true;
+        call.close(status.withDescription(reason), new Metadata());
+      }
+
+      @Override
+      public void onHalfClose() {
+        if (!refused) {
+          call.close(Status.OK, new Metadata());
+        }
+      }
+    };
   }
 
   // ---- Asking
@@ -103,72 +125,38 @@ final class TermService implements ReadRounds.Peers, AutoCloseable {
 
   @Override
   public CompletableFuture<Long> term(RaftMember member) {
-    Connection connection;
+    TermConnection connection;
     synchronized (lock) {
       if (closed) {
         return CompletableFuture.failedFuture(new IllegalStateException("closed"));
       }
       connection =
-          connections.computeIfAbsent(
-              member, any -> new Connection(connect(any), nanoTime.getAsLong()));
+          connections.computeIfAbsent(member, _ -> new TermConnection(member, tls, nanoTime));
     }
-    CompletableFuture<Long> term = new CompletableFuture<>();
-    if (connection.unanswered.incrementAndGet() > RaftLimits.UNANSWERED_MAX) {
-      connection.unanswered.decrementAndGet();
-      term.completeExceptionally(new IllegalStateException(member + " has too many questions"));
-      return term;
-    }
-    ClientCalls.asyncUnaryCall(
-        connection.channel.newCall(
-            TERM,
-            CallOptions.DEFAULT.withDeadlineAfter(
-                RaftLimits.TERM_ANSWER.toMillis(), TimeUnit.MILLISECONDS)),
-        StringValue.of(member.id()),
-        new StreamObserver<>() {
-          @Override
-          public void onNext(Int64Value answer) {
-            connection.heardNanos = nanoTime.getAsLong();
-            term.complete(answer.getValue());
-          }
-
-          @Override
-          public void onError(Throwable failure) {
-            connection.unanswered.decrementAndGet();
-            term.completeExceptionally(failure);
-            reconnect(member, connection);
-          }
-
-          @Override
-          public void onCompleted() {
-            connection.unanswered.decrementAndGet();
-            term.completeExceptionally(new IllegalStateException(member + " told no term"));
-          }
-        });
-    return term;
-  }
-
-  private ManagedChannel connect(RaftMember member) {
-    // Answers are handled on the network thread: they only count votes.
-    NettyChannelBuilder channel =
-        NettyChannelBuilder.forTarget(member.address()).directExecutor().disableRetry();
-    return (tls == null ? channel.usePlaintext() : channel.sslContext(tls)).build();
+    return connection
+        .ask()
+        .whenComplete(
+            (_, failure) -> {
+              if (failure != null) {
+                reconnect(member, connection);
+              }
+            });
   }
 
   /// Drops a connection that has been silent for long: TCP and gRPC would wait longer and longer
   /// between attempts to reach the member.
-  private void reconnect(RaftMember member, Connection connection) {
+  private void reconnect(RaftMember member, TermConnection connection) {
     synchronized (lock) {
-      if (connections.get(member) == connection
-          && nanoTime.getAsLong() - connection.heardNanos > RaftLimits.TERM_REDIAL.toNanos()) {
+      if (connections.get(member) == connection && connection.isSilent()) {
         disconnect(member);
       }
     }
   }
 
   private void disconnect(RaftMember member) {
-    Connection connection = connections.remove(member);
+    TermConnection connection = connections.remove(member);
     if (connection != null) {
-      connection.channel.shutdownNow();
+      connection.close();
     }
   }
 
@@ -178,19 +166,6 @@ final class TermService implements ReadRounds.Peers, AutoCloseable {
     synchronized (lock) {
       closed = true;
       List.copyOf(connections.keySet()).forEach(this::disconnect);
-    }
-  }
-
-  /// A connection to another member.
-  private static final class Connection {
-    final ManagedChannel channel;
-    final AtomicInteger unanswered = new AtomicInteger();
-    // Time of the last answer, at first of the connection.
-    volatile long heardNanos;
-
-    Connection(ManagedChannel channel, long nowNanos) {
-      this.channel = channel;
-      this.heardNanos = nowNanos;
     }
   }
 }

@@ -7,6 +7,7 @@ import dev.skein.state.ratis.TestCluster.Member;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.client.RaftClientConfigKeys;
 import org.apache.ratis.conf.Parameters;
@@ -18,6 +19,7 @@ import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.retry.RetryPolicies;
+import org.apache.ratis.thirdparty.io.grpc.StatusRuntimeException;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,7 +57,8 @@ final class RaftSecurityTest {
             new TermService("m9", () -> null, RatisSettings.tls(foreign), System::nanoTime)) {
           // Refused, or the handshake took longer than the time for an answer.
           assertThatThrownBy(() -> asking.term(cluster.awaitLeader().id).get(60, TimeUnit.SECONDS))
-              .hasStackTraceContaining("StatusRuntimeException");
+              .cause()
+              .isInstanceOfAny(StatusRuntimeException.class, TimeoutException.class);
         }
         assertThat(cluster.awaitLeader().node.members()).hasSize(3);
       } finally {

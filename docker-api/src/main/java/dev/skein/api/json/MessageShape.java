@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// `options.proto`.
 ///
 /// @param byName by lower-case JSON name, because Go's decoder ignores case
-record MessageShape(List<Field> fields, Map<String, Field> byName) {
+record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, Field> byNumber) {
   private static final Map<Descriptor, MessageShape> SHAPES = new ConcurrentHashMap<>();
   private static final Map<EnumDescriptor, EnumShape> ENUMS = new ConcurrentHashMap<>();
 
@@ -89,6 +89,7 @@ record MessageShape(List<Field> fields, Map<String, Field> byName) {
   private static MessageShape compute(Descriptor descriptor) {
     var fields = new ArrayList<Field>();
     var byName = new LinkedHashMap<String, Field>();
+    var byNumber = new LinkedHashMap<Integer, Field>();
     for (var field : descriptor.getFields()) {
       if (field.getOptions().getExtension(Options.internal)) {
         continue;
@@ -99,8 +100,9 @@ record MessageShape(List<Field> fields, Map<String, Field> byName) {
       var shape = new Field(field, name, always);
       fields.add(shape);
       byName.put(name.toLowerCase(Locale.ROOT), shape);
+      byNumber.put(field.getNumber(), shape);
     }
-    return new MessageShape(List.copyOf(fields), Map.copyOf(byName));
+    return new MessageShape(List.copyOf(fields), Map.copyOf(byName), Map.copyOf(byNumber));
   }
 
   private static EnumShape compute(EnumDescriptor descriptor) {

@@ -1,14 +1,11 @@
 package dev.skein.state.ratis;
 
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
@@ -22,7 +19,7 @@ import org.slf4j.LoggerFactory;
 final class MemberWatch implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MemberWatch.class);
 
-  private final RaftServer server;
+  private final RatisServer server;
   private final RaftServer.Division division;
   private final Membership membership;
   private final Leadership leadership;
@@ -35,21 +32,20 @@ final class MemberWatch implements AutoCloseable {
 
   private long lastLeaderNanos;
   private long lastAliveNanos;
-  private final AtomicLong reconnections = new AtomicLong();
   private volatile boolean closed;
 
   /// @param handOver longest time for a leadership transfer
   /// @param failed called once if Raft stopped by itself
   MemberWatch(
-      RaftServer.Division division,
+      RatisServer server,
       Membership membership,
       Leadership leadership,
       GroupCommit commit,
       Duration handOver,
       LongSupplier nanoTime,
       Consumer<Throwable> failed) {
-    this.server = division.getRaftServer();
-    this.division = division;
+    this.server = server;
+    this.division = server.division();
     this.membership = membership;
     this.leadership = leadership;
     this.commit = commit;
@@ -57,16 +53,11 @@ final class MemberWatch implements AutoCloseable {
     this.nanoTime = nanoTime;
     this.failed = failed;
     this.thread =
-        Thread.ofPlatform().daemon().name("raft-watch-" + server.getId()).unstarted(this::run);
+        Thread.ofPlatform().daemon().name("raft-watch-" + division.getId()).unstarted(this::run);
   }
 
   void start() {
     thread.start();
-  }
-
-  /// Number of reconnections to the other members for lack of a leader.
-  long reconnections() {
-    return reconnections.get();
   }
 
   @Override
@@ -90,7 +81,8 @@ final class MemberWatch implements AutoCloseable {
     leadership.check();
     LogEnds log = LogEnds.of(division);
     if (log == null || !division.getInfo().isAlive()) {
-      return server.getLifeCycleState() != LifeCycle.State.RUNNING || stopped(now);
+      return division.getRaftServer().getLifeCycleState() != LifeCycle.State.RUNNING
+          || stopped(now);
     }
     lastAliveNanos = now;
     if (storage.hangs(log.stored(), log.next() - 1, now) && division.getInfo().isLeader()) {
@@ -103,7 +95,7 @@ final class MemberWatch implements AutoCloseable {
     leadership.leader(null);
     if (now - lastLeaderNanos > RaftLimits.NO_LEADER_RECONNECT.toNanos()) {
       lastLeaderNanos = now;
-      reconnect();
+      server.reconnect();
     }
     return true;
   }
@@ -149,20 +141,5 @@ final class MemberWatch implements AutoCloseable {
                             return null;
                           });
             });
-  }
-
-  /// Resets the connection back-off to the other members, which would delay an election.
-  private void reconnect() {
-    reconnections.incrementAndGet();
-    IOException reason = new IOException("no leader for " + RaftLimits.NO_LEADER_RECONNECT);
-    for (RaftPeer peer : division.getRaftConf().getAllPeers()) {
-      if (!peer.getId().equals(server.getId())) {
-        try {
-          server.getServerRpc().handleException(peer.getId(), reason, true);
-        } catch (RuntimeException e) {
-          LOG.debug("cannot reconnect to {}", peer, e);
-        }
-      }
-    }
   }
 }

@@ -34,9 +34,12 @@ public final class RaftLimits {
   /// Log bytes since the last snapshot that trigger the next, regardless of the number of entries.
   static final long SNAPSHOT_LOG_BYTES = 32L * 1024 * 1024;
 
-  /// Without a leader for this long, reconnect to the other members: gRPC's back-off would
-  /// otherwise delay the election by many seconds.
+  /// Without a leader for this long, reconnect to the other members.
   static final Duration NO_LEADER_RECONNECT = Duration.ofSeconds(2);
+
+  /// After the leader's death, the followers stand for election this far apart. Long enough for a
+  /// pre-vote and a vote, on a new connection.
+  static final Duration ELECTION_TURN = Duration.ofMillis(150);
 
   /// A leader that has stored nothing for this long while entries wait gives up leadership. Longer
   /// than a busy disk's worst fsync, shorter than a proposal's deadline.

@@ -112,7 +112,7 @@ public final class RaftNode implements AutoCloseable {
     leadership.members(started.getRaftConf().getLogEntryIndex(), members());
     MemberWatch looking =
         new MemberWatch(
-            started, known, leadership, commit, config.timing().proposal(), nanoTime, this::fail);
+            opened, known, leadership, commit, config.timing().proposal(), nanoTime, this::fail);
     watch = looking;
     looking.start();
   }
@@ -229,16 +229,6 @@ public final class RaftNode implements AutoCloseable {
         : known.transfer(id, config.timing().proposal());
   }
 
-  /// Number of reconnections to all other members for lack of a leader.
-  long reconnections() {
-    return Objects.requireNonNull(watch, "started").reconnections();
-  }
-
-  /// Votes made durable so far.
-  long durableVotes() {
-    return server().votes().syncs();
-  }
-
   /// Receipts of the leader's snapshots made durable so far.
   long durableReceipts() {
     return machine.durableReceipts();
@@ -306,7 +296,8 @@ public final class RaftNode implements AutoCloseable {
     return server().terms().term(member);
   }
 
-  private RatisServer server() {
+  /// Only once this node has started.
+  RatisServer server() {
     return Objects.requireNonNull(server, "started");
   }
 

@@ -6,7 +6,7 @@ import java.time.Duration;
 ///
 /// @param electionMin a follower that heard no leader for a random time between this and
 ///     `electionMax` starts an election
-/// @param electionMax see `electionMin`; a dead leader is noticed within twice this
+/// @param electionMax see `electionMin`; a silent leader is noticed within twice this
 /// @param proposal a proposal or barrier without an outcome fails after this
 /// @param membership adding a member, including its catching up, fails after this
 public record RaftTiming(

@@ -4,9 +4,12 @@ import dev.skein.state.seal.SealException;
 import java.io.IOException;
 import java.net.BindException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
@@ -24,13 +27,13 @@ final class RatisServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RatisServer.class);
 
   private final RaftConfig config;
-  private final LongSupplier nanoTime;
   private final RaftPeerId self;
   private final StateDirectory directory;
   private final TermService terms;
   private final StoredMark mark;
   private final VoteDurability votes;
   private final @Nullable RaftAcceptor acceptor;
+  private final AtomicLong reconnections = new AtomicLong();
   private volatile @Nullable RaftServer server;
   private volatile RaftServer.@Nullable Division division;
 
@@ -41,7 +44,6 @@ final class RatisServer implements AutoCloseable {
   RatisServer(RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure)
       throws IOException {
     this.config = config;
-    this.nanoTime = nanoTime;
     self = RaftPeerId.valueOf(config.self().id());
     directory = StateDirectory.open(config);
     LogInspection.check(directory);
@@ -63,7 +65,10 @@ final class RatisServer implements AutoCloseable {
     keepProcessAlive();
     RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
     List<RaftPeer> bootstrap = directory.bootstrap().stream().map(Membership::peer).toList();
-    PeerServices services = new PeerServices(votes, machine, terms, config.tls(), acceptor);
+    PeerServices peers = new PeerServices(votes, machine, terms, config.tls(), acceptor);
+    Succession succession = new Succession(() -> division, this::reconnect, config.timing());
+    GrpcServices.Customizer services =
+        (builder, types) -> peers.customize(builder.intercept(succession), types);
     try {
       RaftServer built =
           RaftServer.newBuilder()
@@ -72,7 +77,7 @@ final class RatisServer implements AutoCloseable {
               .setOption(RaftStorage.StartupOption.RECOVER)
               .setStateMachineRegistry(any -> machine)
               .setProperties(RatisSettings.properties(config, directory))
-              .setParameters(RatisSettings.parameters(config, services, nanoTime))
+              .setParameters(RatisSettings.parameters(config, services))
               .build();
       server = built;
       built.start();
@@ -82,6 +87,33 @@ final class RatisServer implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       throw startFailure(e);
     }
+  }
+
+  /// Ratis' view of this member, once it has started.
+  RaftServer.Division division() {
+    return Objects.requireNonNull(division, "started");
+  }
+
+  /// Drops the connections to the other members. After a member's absence, gRPC's back-off would
+  /// fail the requests for its vote for up to two minutes.
+  void reconnect() {
+    reconnections.incrementAndGet();
+    RaftServer.Division member = division();
+    IOException reason = new IOException("there is no leader");
+    for (RaftPeer peer : member.getRaftConf().getAllPeers()) {
+      if (!peer.getId().equals(self)) {
+        try {
+          member.getRaftServer().getServerRpc().handleException(peer.getId(), reason, true);
+        } catch (RuntimeException e) {
+          LOG.debug("cannot reconnect to {}", peer, e);
+        }
+      }
+    }
+  }
+
+  /// Number of calls of [#reconnect].
+  long reconnections() {
+    return reconnections.get();
   }
 
   TermService terms() {

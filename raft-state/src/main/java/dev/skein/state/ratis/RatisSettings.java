@@ -3,12 +3,11 @@ package dev.skein.state.ratis;
 import java.io.File;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.LongSupplier;
-import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.grpc.GrpcTlsConfig;
+import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.OpenSsl;
 import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslProvider;
@@ -28,7 +27,6 @@ final class RatisSettings {
 
   static RaftProperties properties(RaftConfig config, StateDirectory directory) {
     RaftProperties p = new RaftProperties();
-    RaftConfigKeys.Rpc.setType(p, new PacedGrpc());
     // Every directory explicitly: one default is under the system's temporary directory.
     RaftServerConfigKeys.setStorageDir(p, List.of(directory.raft().toFile()));
     File removed = directory.removed().toFile();
@@ -45,9 +43,8 @@ final class RatisSettings {
     return p;
   }
 
-  static Parameters parameters(RaftConfig config, PeerServices services, LongSupplier nanoTime) {
+  static Parameters parameters(RaftConfig config, GrpcServices.Customizer services) {
     Parameters parameters = new Parameters();
-    parameters.put(PacedGrpc.CLOCK, nanoTime, LongSupplier.class);
     GrpcConfigKeys.Server.setServicesCustomizer(parameters, services);
     GrpcTlsConfig tls = tls(config.tls());
     if (tls != null) {

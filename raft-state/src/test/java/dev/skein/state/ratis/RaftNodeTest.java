@@ -55,8 +55,9 @@ final class RaftNodeTest {
   void votesAreMadeDurableBeforeTheyCount() throws Exception {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       Member leader = cluster.awaitLeader();
-      assertThat(leader.node.durableVotes()).isPositive();
-      assertThat(cluster.followers()).anyMatch(follower -> follower.node.durableVotes() > 0);
+      assertThat(leader.node.server().votes().syncs()).isPositive();
+      assertThat(cluster.followers())
+          .anyMatch(follower -> follower.node.server().votes().syncs() > 0);
     }
   }
 
@@ -339,7 +340,8 @@ final class RaftNodeTest {
       cluster.put("missed", "1");
       cluster.stop(away);
       cluster.members.remove(away.id.id());
-      TestCluster.await("the others are dialled anew", () -> alone.node.reconnections() >= 2);
+      TestCluster.await(
+          "the others are dialled anew", () -> alone.node.server().reconnections() >= 2);
       cluster.restart(back.id.id());
       cluster.awaitLeader();
       cluster.awaitEverywhere("missed", "1");

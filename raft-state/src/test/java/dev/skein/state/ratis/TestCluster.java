@@ -72,6 +72,8 @@ final class TestCluster implements AutoCloseable {
   final Map<String, Member> members = new ConcurrentSkipListMap<>();
   private final List<RaftMember> bootstrap = new ArrayList<>();
   int snapshotEntries = RaftConfig.SNAPSHOT_ENTRIES;
+  // Long enough that a briefly busy machine elects no other leader.
+  Duration electionTimeout = Duration.ofSeconds(2);
   Duration proposalTimeout = Duration.ofSeconds(30);
   @Nullable Function<String, RaftTls> tls;
 
@@ -116,10 +118,12 @@ final class TestCluster implements AutoCloseable {
   }
 
   RaftConfig config(RaftMember member, List<RaftMember> first) {
-    // Long enough that a briefly busy machine elects no other leader.
     RaftTiming timing =
         new RaftTiming(
-            Duration.ofSeconds(2), Duration.ofSeconds(3), proposalTimeout, Duration.ofSeconds(60));
+            electionTimeout,
+            electionTimeout.plusSeconds(1),
+            proposalTimeout,
+            Duration.ofSeconds(60));
     Function<String, RaftTls> secured = tls;
     return new RaftConfig(
         clusterId,

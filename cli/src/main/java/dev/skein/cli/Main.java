@@ -10,9 +10,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -27,7 +25,7 @@ public final class Main {
   public static void main(String[] words) {
     ProcessInterrupts interrupts = new ProcessInterrupts();
     CommandContext context =
-        context(
+        CommandContext.real(
             stream(FileDescriptor.out),
             stream(FileDescriptor.err),
             System.getenv(),
@@ -49,25 +47,6 @@ public final class Main {
       Resident.start(System.getenv("SKEIN_LAUNCHER"));
     }
     interrupts.exit(code);
-  }
-
-  /// The context for commands, with this process's clocks. The startup cache's training uses it
-  /// too, so that the cache holds the same classes.
-  public static CommandContext context(
-      PrintStream out,
-      PrintStream err,
-      Map<String, String> environment,
-      Interrupts interrupts,
-      boolean terminal) {
-    return new CommandContext(
-        out,
-        err,
-        environment,
-        InstantSource.system(),
-        System::nanoTime,
-        interrupts,
-        terminal,
-        "root".equals(System.getProperty("user.name")));
   }
 
   private static PrintStream stream(FileDescriptor descriptor) {

@@ -9,5 +9,5 @@ import java.lang.annotation.Target;
 /// the real clocks, randomness and standard streams; everything else receives them, so that tests
 /// can move time and replay a run.
 @Retention(RetentionPolicy.CLASS)
-@Target(ElementType.TYPE)
+@Target({ElementType.TYPE, ElementType.METHOD})
 public @interface RealTime {}

@@ -9,7 +9,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
 import dev.skein.worker.agent.AgentCore;
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.TaskRuntime;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;

@@ -52,8 +52,8 @@ final class AuditCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     Query query = Query.of("/skein/v1/audit").filters(Filters.of(arguments));
-    EventsCommand.time(context, arguments, "since", query);
-    EventsCommand.time(context, arguments, "until", query);
+    Filters.time(context, arguments, "since", query);
+    Filters.time(context, arguments, "until", query);
     String tail = arguments.text("tail");
     if (tail != null) {
       query.with("tail", tail);

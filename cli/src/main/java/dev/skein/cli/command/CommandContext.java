@@ -1,8 +1,11 @@
 package dev.skein.cli.command;
 
+import com.google.gson.JsonElement;
+import dev.skein.cli.RealTime;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
+import dev.skein.cli.format.Json;
 import dev.skein.model.UserText;
 import java.io.PrintStream;
 import java.time.Instant;
@@ -58,6 +61,26 @@ public final class CommandContext {
     this.root = root;
   }
 
+  /// The context for commands, with this process's clocks. The startup cache's training uses it
+  /// too, so that the cache holds the same classes.
+  @RealTime
+  public static CommandContext real(
+      PrintStream out,
+      PrintStream err,
+      Map<String, String> environment,
+      Interrupts interrupts,
+      boolean terminal) {
+    return new CommandContext(
+        out,
+        err,
+        environment,
+        InstantSource.system(),
+        System::nanoTime,
+        interrupts,
+        terminal,
+        "root".equals(System.getProperty("user.name")));
+  }
+
   void connectTo(
       @Nullable String host, @Nullable String ca, @Nullable String cert, @Nullable String key) {
     this.host = host;
@@ -105,6 +128,13 @@ public final class CommandContext {
   /// Prints a warning as [#printError] does.
   public void warn(String warning) {
     printError("Warning: " + warning);
+  }
+
+  /// Prints the warnings in an answer of the daemon.
+  public void warnOf(JsonElement answer) {
+    for (JsonElement warning : Json.array(answer, "Warnings")) {
+      warn(warning.getAsString());
+    }
   }
 
   /// Standard error.

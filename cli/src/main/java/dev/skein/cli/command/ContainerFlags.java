@@ -184,7 +184,7 @@ final class ContainerFlags {
       options.addProperty("Mode", "custom");
       options.addProperty("Profile", Base64.getEncoder().encodeToString(profile));
     } catch (IOException e) {
-      throw new IllegalArgumentException(Program.message(e), e);
+      throw new IllegalArgumentException(Failures.message(e), e);
     }
   }
 

@@ -9,7 +9,6 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.value.Timestamp;
 import dev.skein.model.UserText;
 import dev.skein.model.template.Template;
 import java.io.IOException;
@@ -56,8 +55,8 @@ final class EventsCommand {
             ? null
             : Template.parse(Listing.unescape(format), false);
     Query query = Query.of("/events");
-    time(context, arguments, "since", query);
-    time(context, arguments, "until", query);
+    Filters.time(context, arguments, "since", query);
+    Filters.time(context, arguments, "until", query);
     Long afterIndex = arguments.get("after-index", Long.class);
     if (afterIndex != null) {
       query.with("afterIndex", afterIndex);
@@ -78,19 +77,6 @@ final class EventsCommand {
       return ExitCode.SUCCESS;
     } catch (Json.SyntaxException e) {
       throw new UnreachableException("The daemon sent an event that is not JSON.", e);
-    }
-  }
-
-  /// Adds a time option to a request.
-  static void time(CommandContext context, Arguments arguments, String flag, Query query) {
-    String text = arguments.text(flag);
-    if (text != null && !text.isEmpty()) {
-      try {
-        query.with(flag, Timestamp.parse(text, context.now(), context.zone()));
-      } catch (IllegalArgumentException e) {
-        throw new UsageException(
-            "invalid argument \"" + text + "\" for \"--" + flag + "\" flag: " + e.getMessage());
-      }
     }
   }
 

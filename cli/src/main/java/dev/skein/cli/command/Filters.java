@@ -1,6 +1,8 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.client.Query;
 import dev.skein.cli.value.KeyValue;
+import dev.skein.cli.value.Timestamp;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -29,5 +31,18 @@ final class Filters {
       filters.computeIfAbsent(pair.key(), key -> new ArrayList<>()).add(pair.value());
     }
     return filters;
+  }
+
+  /// Adds a time option to a request.
+  static void time(CommandContext context, Arguments arguments, String flag, Query query) {
+    String text = arguments.text(flag);
+    if (text != null && !text.isEmpty()) {
+      try {
+        query.with(flag, Timestamp.parse(text, context.now(), context.zone()));
+      } catch (IllegalArgumentException e) {
+        throw new UsageException(
+            "invalid argument \"" + text + "\" for \"--" + flag + "\" flag: " + e.getMessage());
+      }
+    }
   }
 }

@@ -25,7 +25,7 @@ final class ForEachArgument {
       } catch (UnreachableException e) {
         throw e;
       } catch (IOException e) {
-        code = Math.max(code, Program.report(context, e));
+        code = Math.max(code, Failures.report(context, e));
       }
     }
     return code;
@@ -45,8 +45,7 @@ final class ForEachArgument {
       Step remove =
           name -> {
             Query query = Query.of(path, name);
-            ServiceCommands.warn(
-                context,
+            context.warnOf(
                 client.delete(
                     (arguments.is("force") ? query.with("force", "1") : query).toString()));
             context.println(name);

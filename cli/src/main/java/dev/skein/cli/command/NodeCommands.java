@@ -33,23 +33,6 @@ final class NodeCommands {
             new Entry("rm", List.of("remove"), "Remove nodes from the swarm", NodeCommands::rm)));
   }
 
-  /// The reference for a request's path: `self` becomes the id of the daemon's own node.
-  static String id(EngineClient client, String reference) throws IOException {
-    if (!reference.equals("self")) {
-      return reference;
-    }
-    String own = Json.text(client.object("/info"), "Swarm.NodeID");
-    if (own.isEmpty()) {
-      throw new FailureException(
-          "This node is not in a swarm. Make one with 'skein swarm init', or join one.");
-    }
-    return own;
-  }
-
-  static JsonObject get(EngineClient client, String reference) throws IOException {
-    return client.object(Query.of("/nodes", id(client, reference)).toString());
-  }
-
   static Leaf ps() {
     return Leaf.of(
             "[OPTIONS] [NODE...]",
@@ -66,7 +49,7 @@ final class NodeCommands {
               try (EngineClient client = context.client()) {
                 TaskListing listing = new TaskListing(context, client, arguments);
                 for (String node : nodes) {
-                  listing.require("node", Json.text(get(client, node), "ID"));
+                  listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
                 }
                 listing.print();
               }
@@ -86,7 +69,8 @@ final class NodeCommands {
             (context, arguments, client) -> {
               String name = arguments.argument(0);
               client.post(
-                  Query.of("/skein/v1/nodes", id(client, name)).path("/lead").toString(), null);
+                  Query.of("/skein/v1/nodes", NodeLookup.id(client, name)).path("/lead").toString(),
+                  null);
               context.println("Node " + name + " leads the swarm.");
               return ExitCode.SUCCESS;
             });
@@ -130,10 +114,10 @@ final class NodeCommands {
     String name = arguments.argument(0);
     client.change(
         () -> {
-          JsonObject node = get(client, name);
+          JsonObject node = NodeLookup.get(client, name);
           JsonObject spec = Json.make(node, "Spec");
           edit(spec, arguments);
-          ServiceCommands.warn(context, post(client, node, spec));
+          context.warnOf(post(client, node, spec));
           return node;
         });
     context.println(name);

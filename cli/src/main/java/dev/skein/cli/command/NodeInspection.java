@@ -27,7 +27,7 @@ final class NodeInspection {
                     context,
                     arguments,
                     "node",
-                    name -> NodeCommands.get(client, name),
+                    name -> NodeLookup.get(client, name),
                     NodeInspection::pretty));
   }
 

@@ -60,7 +60,7 @@ final class NodeRoles {
     for (String name : names) {
       boolean isOwn;
       try {
-        isOwn = Json.text(NodeCommands.get(client, name), "ID").equals(own);
+        isOwn = Json.text(NodeLookup.get(client, name), "ID").equals(own);
       } catch (ApiException unknown) {
         isOwn = false; // Reported when its turn comes.
       }
@@ -97,11 +97,11 @@ final class NodeRoles {
   /// Returns the node as it was before the change.
   private static JsonObject setRole(
       CommandContext context, EngineClient client, String name, String role) throws IOException {
-    JsonObject node = NodeCommands.get(client, name);
+    JsonObject node = NodeLookup.get(client, name);
     if (!Json.text(node, "Spec.Role").equals(role)) {
       JsonObject spec = Json.object(node, "Spec").deepCopy();
       spec.addProperty("Role", role);
-      ServiceCommands.warn(context, NodeCommands.post(client, node, spec));
+      context.warnOf(NodeCommands.post(client, node, spec));
     }
     return node;
   }
@@ -118,7 +118,7 @@ final class NodeRoles {
     for (int look = 0; look < LOOKS_MAX; look++) {
       JsonObject node = new JsonObject();
       try {
-        node = NodeCommands.get(client, id);
+        node = NodeLookup.get(client, id);
       } catch (ApiException e) {
         // 403: this daemon's node counts as a worker already.
         if (e.status() != 503 && e.status() != 403) {

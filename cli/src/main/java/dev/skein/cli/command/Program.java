@@ -1,13 +1,9 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.ExitCode;
-import dev.skein.cli.client.ApiException;
-import dev.skein.cli.client.UnknownOutcomeException;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
-import dev.skein.model.UserText;
 import dev.skein.model.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -75,7 +71,7 @@ public final class Program {
       context.err().println(e.getMessage());
       return ExitCode.USAGE;
     } catch (IOException e) {
-      return report(context, e);
+      return Failures.report(context, e);
     } catch (OutOfMemoryError e) {
       context.err().println("The answer is too large for this client: narrow it with --filter.");
       return ExitCode.FAILURE;
@@ -83,30 +79,6 @@ public final class Program {
       context.out().flush();
       context.err().flush();
     }
-  }
-
-  /// Prints a failure.
-  ///
-  /// @return the exit code
-  static int report(CommandContext context, IOException failure) {
-    String message = message(failure);
-    // The client's own advice may have several lines.
-    context
-        .err()
-        .println(
-            failure instanceof ApiException ? indentedLinesOnly(message) : UserText.lines(message));
-    if (failure instanceof UnreachableException) {
-      return ExitCode.UNREACHABLE;
-    }
-    return failure instanceof UnknownOutcomeException ? ExitCode.UNKNOWN : ExitCode.FAILURE;
-  }
-
-  /// The daemon quotes users' text. Only its indented lines, such as the marked place in a
-  /// template, stay lines: they can't pass for another message.
-  private static String indentedLinesOnly(String message) {
-    List<String> lines = new ArrayList<>(List.of(message.split("\n(?=  )", -1)));
-    lines.replaceAll(UserText::oneLine);
-    return String.join("\n", lines);
   }
 
   private int descend(Group group, List<String> words, List<String> path) throws IOException {
@@ -178,14 +150,5 @@ public final class Program {
 
   private static String plural(int count) {
     return count + (count == 1 ? " argument" : " arguments");
-  }
-
-  static String message(IOException e) {
-    return switch (e) {
-      case ApiException refusal -> "Error response from daemon: " + refusal.getMessage();
-      case java.nio.file.NoSuchFileException missing -> missing.getFile() + ": no such file";
-      case java.nio.file.AccessDeniedException denied -> denied.getFile() + ": permission denied";
-      default -> e.getMessage() == null ? e.toString() : e.getMessage();
-    };
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.cli.command;
 
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
@@ -8,7 +7,6 @@ import dev.skein.cli.command.Command.Entry;
 import dev.skein.cli.command.Command.Group;
 import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.Command.Naming;
-import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.List;
 
@@ -46,13 +44,6 @@ final class ServiceCommands {
     return client
         .find(Query.of("/services", reference).toString())
         .orElseThrow(() -> new FailureException("no such service: " + reference));
-  }
-
-  /// Prints the warnings in the daemon's answer.
-  static void warn(CommandContext context, JsonElement answer) {
-    for (JsonElement warning : Json.array(answer, "Warnings")) {
-      context.warn(warning.getAsString());
-    }
   }
 
   static Leaf rm() {

@@ -47,7 +47,7 @@ final class ServiceCreate {
     ImagePinning.apply(context, arguments, client, spec, "");
     JsonElement created = client.post("/services/create", spec);
     arguments.printWarnings(context);
-    ServiceCommands.warn(context, created);
+    context.warnOf(created);
     String id = Json.text(created, "ID");
     context.println(id);
     context.out().flush();

@@ -64,7 +64,7 @@ final class ServiceListing {
     row.addProperty(
         "Mode", mode(Json.object(service, "Spec.Mode")) + (next == null ? "" : " (" + next + ")"));
     row.addProperty("Replicas", replicas(service));
-    row.addProperty("Image", ServiceImage.of(Json.object(service, "Spec.TaskTemplate"), false));
+    row.addProperty("Image", TaskCells.image(Json.object(service, "Spec.TaskTemplate"), false));
     row.addProperty("Ports", ports(service));
     return row;
   }
@@ -106,15 +106,9 @@ final class ServiceListing {
         continue;
       }
       if (Json.number(port, "PublishedPort", 0) != 0) {
-        texts.add(port(port));
+        texts.add(TaskCells.port(port));
       }
     }
     return String.join(", ", texts);
-  }
-
-  /// A published port as in `*:8080->80/tcp`.
-  static String port(JsonElement port) {
-    String target = Json.text(port, "TargetPort") + "/" + Json.text(port, "Protocol");
-    return "*:" + Json.text(port, "PublishedPort") + "->" + target;
   }
 }

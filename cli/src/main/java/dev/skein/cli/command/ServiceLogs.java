@@ -92,7 +92,7 @@ final class ServiceLogs {
     if (arguments.is("follow")) {
       query.with("follow", 1);
     }
-    EventsCommand.time(context, arguments, "since", query);
+    Filters.time(context, arguments, "since", query);
     if (arguments.is("timestamps")) {
       query.with("timestamps", 1);
     }

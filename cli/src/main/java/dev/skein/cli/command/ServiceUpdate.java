@@ -64,7 +64,7 @@ final class ServiceUpdate {
                     edit(context, spec, arguments, command);
                     ImagePinning.apply(context, arguments, client, spec, before);
                     FileFlags.apply(spec, arguments, client);
-                    ServiceCommands.warn(context, post(client, read, spec, false));
+                    context.warnOf(post(client, read, spec, false));
                     return read;
                   });
       arguments.printWarnings(context);

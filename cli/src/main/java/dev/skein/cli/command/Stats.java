@@ -107,7 +107,7 @@ final class Stats {
     }
     String id;
     try (EngineClient client = context.client()) {
-      id = NodeCommands.id(client, arguments.argument(0));
+      id = NodeLookup.id(client, arguments.argument(0));
     }
     return run(
         context,

@@ -88,7 +88,7 @@ final class TaskListing {
   private List<String> nodeIds(List<String> references) throws IOException {
     List<String> ids = new ArrayList<>();
     for (String reference : references) {
-      var node = ApiException.unlessMissing(() -> NodeCommands.get(client, reference));
+      var node = ApiException.unlessMissing(() -> NodeLookup.get(client, reference));
       ids.add(node.map(found -> Json.text(found, "ID")).orElse(reference));
     }
     return ids;
@@ -129,7 +129,7 @@ final class TaskListing {
     String id = Json.text(task, "ID");
     row.addProperty("ID", full ? id : Human.shortId(id));
     row.addProperty("Name", name);
-    row.addProperty("Image", ServiceImage.of(Json.object(task, "Spec"), full));
+    row.addProperty("Image", TaskCells.image(Json.object(task, "Spec"), full));
     String node = Json.text(task, "NodeID");
     row.addProperty("Node", nodes.getOrDefault(node, node));
     row.addProperty("DesiredState", Human.capital(Json.text(task, "DesiredState")));
@@ -162,7 +162,7 @@ final class TaskListing {
   private static String hostPorts(JsonObject task) {
     List<String> ports = new ArrayList<>();
     for (JsonElement port : Json.array(task, "Status.PortStatus.Ports")) {
-      ports.add(ServiceListing.port(port));
+      ports.add(TaskCells.port(port));
     }
     return String.join(",", ports);
   }

@@ -6,7 +6,6 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.skein.cli.ExitCode;
-import dev.skein.cli.Main;
 import dev.skein.cli.command.CommandContext;
 import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
@@ -111,7 +110,7 @@ record Call(Path pipe, Path process, int wordCount, boolean terminal) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     CommandContext context =
-        Main.context(
+        CommandContext.real(
             new PrintStream(out, false, UTF_8),
             new PrintStream(err, false, UTF_8),
             environment(),

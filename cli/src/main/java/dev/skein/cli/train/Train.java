@@ -114,7 +114,7 @@ public final class Train {
             new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
       for (String command : COMMANDS) {
         CommandContext context =
-            Main.context(
+            CommandContext.real(
                 sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), new NoInterrupts(), true);
         int code = new Program(context).run(List.of(command.split(" ", -1)));
         if (code != 0) {

@@ -14,7 +14,7 @@ import java.time.Duration;
 import java.util.HashSet;
 
 /// Rules for starting and stopping an upgrade. The nodes themselves check the package afterwards.
-final class UpgradeAdmission {
+public final class UpgradeAdmission {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final Duration MONITOR = Duration.ofSeconds(10);
   private static final int TIMEOUT_SECONDS_MIN = 10;
@@ -40,7 +40,7 @@ final class UpgradeAdmission {
     if (request.getDigest().isEmpty() && !request.getRollback()) {
       throw Rejection.invalid("give one of Digest, Rollback and Stop");
     }
-    Upgrades.requireIdle(state);
+    requireIdle(state);
     var version = Upgrades.of(state).getVersion();
     var upgrade =
         Upgrade.newBuilder()
@@ -73,6 +73,15 @@ final class UpgradeAdmission {
   private static void requireWithin(String name, long seconds, int min) throws Rejection {
     if (seconds < min || seconds > SECONDS_MAX) {
       throw Rejection.invalid("invalid %s of %ds: give %ds to 1h", name, seconds, min);
+    }
+  }
+
+  /// Refuses a request while an upgrade is running.
+  public static void requireIdle(ClusterState state) throws Rejection {
+    if (Upgrades.isRunning(Upgrades.of(state))) {
+      throw Rejection.precondition(
+          "an upgrade is running already: follow it with 'skein swarm upgrade', or end it with"
+              + " --stop");
     }
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.Mutation;
 import dev.skein.manager.control.Mutations;
 import dev.skein.manager.control.Rejection;
+import dev.skein.manager.control.UpgradeAdmission;
 import dev.skein.manager.dispatch.exec.ExecBroker;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -115,7 +116,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     Answer.to(
         observer,
         () -> {
-          Upgrades.requireIdle(Answer.await(store.read()));
+          UpgradeAdmission.requireIdle(Answer.await(store.read()));
           upload.append(chunk);
           return Empty.getDefaultInstance();
         });
@@ -127,7 +128,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
         observer,
         () -> {
           if (request.hasDigest()) {
-            Upgrades.requireIdle(Answer.await(store.read()));
+            UpgradeAdmission.requireIdle(Answer.await(store.read()));
             upload.require(request.getDigest());
           }
           Mutations.Done done;

@@ -6,7 +6,6 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_KEEPING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_REVERTING;
 
-import dev.skein.manager.control.Rejection;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Upgrade;
@@ -28,15 +27,6 @@ public final class Upgrades {
   public static boolean isRunning(Upgrade upgrade) {
     return upgrade.getState() == UPGRADE_STATE_PREPARING
         || upgrade.getState() == UPGRADE_STATE_ROLLING;
-  }
-
-  /// Refuses a request while an upgrade is running.
-  public static void requireIdle(ClusterState state) throws Rejection {
-    if (isRunning(of(state))) {
-      throw Rejection.precondition(
-          "an upgrade is running already: follow it with 'skein swarm upgrade', or end it with"
-              + " --stop");
-    }
   }
 
   /// The id of the node whose daemon is being replaced, or "". It must not count as down.

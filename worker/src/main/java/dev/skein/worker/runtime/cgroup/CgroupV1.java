@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.cgroup;
 
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.Limits;
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.os.Awaiting;

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.Limits;
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import java.nio.charset.Charset;

@@ -2,8 +2,8 @@ package dev.skein.worker.runtime.cgroup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.Limits;
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
 import dev.skein.worker.runtime.os.Awaiting;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.cgroup.Containments;
 import dev.skein.worker.runtime.log.LogEntry;

@@ -3,10 +3,10 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.Metadata;
 import dev.skein.worker.runtime.RunningTask;
-import dev.skein.worker.runtime.RuntimeDescription.Feature;
 import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;

@@ -1,18 +1,19 @@
 package dev.skein.cli.command;
 
 import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.ProcessRuntime;
 
-/// A task's image or program, for listings.
-final class ServiceImage {
-  private ServiceImage() {}
+/// The cells that the listings of services and of tasks share.
+final class TaskCells {
+  private TaskCells() {}
 
   /// The image without its digest, or `process: PROGRAM`.
   ///
   /// @param full whether to keep the digest
-  static String of(JsonObject taskTemplate, boolean full) {
+  static String image(JsonObject taskTemplate, boolean full) {
     String image = Json.text(taskTemplate, "ContainerSpec.Image");
     if (ProcessRuntime.is(taskTemplate)) {
       JsonArray command = Json.array(taskTemplate, "ContainerSpec.Command");
@@ -23,5 +24,11 @@ final class ServiceImage {
     }
     int digest = image.indexOf("@sha256:");
     return full || digest < 0 ? image : image.substring(0, digest);
+  }
+
+  /// A published port as in `*:8080->80/tcp`.
+  static String port(JsonElement port) {
+    String target = Json.text(port, "TargetPort") + "/" + Json.text(port, "Protocol");
+    return "*:" + Json.text(port, "PublishedPort") + "->" + target;
   }
 }

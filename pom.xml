@@ -9,6 +9,9 @@
 
   <modules>
     <module>proto</module>
+    <module>template</module>
+    <module>metrics</module>
+    <module>host</module>
     <module>containerd-api</module>
     <module>raft-state</module>
     <module>overlay-net</module>
@@ -112,6 +115,21 @@
       <dependency>
         <groupId>dev.skein</groupId>
         <artifactId>skein-proto</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-template</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-metrics</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-host</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -15,7 +15,11 @@
     </dependency>
     <dependency>
       <groupId>dev.skein</groupId>
-      <artifactId>skein-overlay-net</artifactId>
+      <artifactId>skein-metrics</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-host</artifactId>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>

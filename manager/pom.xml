@@ -15,6 +15,14 @@
     </dependency>
     <dependency>
       <groupId>dev.skein</groupId>
+      <artifactId>skein-template</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-metrics</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.skein</groupId>
       <artifactId>skein-raft-state</artifactId>
     </dependency>
     <dependency>

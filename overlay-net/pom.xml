@@ -14,6 +14,10 @@
       <artifactId>skein-proto</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-host</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
     </dependency>

@@ -14,6 +14,10 @@
       <artifactId>skein-proto</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.skein</groupId>
+      <artifactId>skein-metrics</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-client</artifactId>
     </dependency>

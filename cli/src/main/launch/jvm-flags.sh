@@ -35,6 +35,7 @@ whoami_flags='-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx48m -Xss256k 
 all_jars="$target/skein-cli.jar:$target/lib/*"
 [ ! -f "$target/libraries.jar" ] || all_jars=$target/skein-cli.jar:$target/libraries.jar
 client_jars=$target/skein-cli.jar
-for jar in "$target"/lib/gson-* "$target"/lib/picocli-* "$target"/lib/skein-proto-*; do
+for jar in "$target"/lib/gson-* "$target"/lib/picocli-* "$target"/lib/skein-proto-* "$target"/lib/skein-template-* \
+  "$target"/lib/skein-host-*; do
   client_jars=$client_jars:$jar
 done

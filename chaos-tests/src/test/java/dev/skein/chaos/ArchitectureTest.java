@@ -1,61 +1,57 @@
 package dev.skein.chaos;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
-import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.Map;
+import java.util.Set;
 
-/// The dependencies between modules, as ARCHITECTURE.md gives them. Only this module sees them all.
+/// The dependencies between modules and packages, as ARCHITECTURE.md gives them. Only this module
+/// sees them all.
 @AnalyzeClasses(
-    packages = {
-      "dev.skein.state",
-      "dev.skein.manager",
-      "dev.skein.overlay",
-      "dev.skein.ingress",
-      "dev.skein.worker",
-      "dev.skein.api",
-      "dev.skein.node",
-      "dev.skein.cli"
-    },
-    importOptions = ImportOption.DoNotIncludeTests.class)
+    packages = "dev.skein",
+    importOptions = {ImportOption.DoNotIncludeTests.class, ArchitectureTest.NotGenerated.class})
 class ArchitectureTest {
+  /// What a module may use, by the word after `dev.skein`. The modules that are not listed combine
+  /// the others, and Maven refuses a circle among them.
+  private static final Map<String, Set<String>> USES =
+      Map.of(
+          "model", Set.of(),
+          "template", Set.of(),
+          "metrics", Set.of(),
+          "host", Set.of(),
+          "state", Set.of("metrics"),
+          "overlay", Set.of("host"),
+          "ingress", Set.of("host", "metrics"),
+          "manager", Set.of("state", "metrics", "template"),
+          "api", Set.of("state", "metrics", "host"),
+          "worker", Set.of("overlay", "ingress", "host", "metrics", "template"));
+
   @ArchTest
-  static final ArchRule modulesDependInOneDirection =
-      layeredArchitecture()
-          .consideringOnlyDependenciesInLayers()
-          .layer("raft-state")
-          .definedBy("dev.skein.state..")
-          .layer("manager")
-          .definedBy("dev.skein.manager..")
-          .layer("overlay-net")
-          .definedBy("dev.skein.overlay..")
-          .layer("ingress-lb")
-          .definedBy("dev.skein.ingress..")
-          .layer("worker")
-          .definedBy("dev.skein.worker..")
-          .layer("docker-api")
-          .definedBy("dev.skein.api..")
-          .layer("node")
-          .definedBy("dev.skein.node..")
-          .layer("cli")
-          .definedBy("dev.skein.cli..")
-          .whereLayer("raft-state")
-          .mayNotAccessAnyLayer()
-          .whereLayer("overlay-net")
-          .mayNotAccessAnyLayer()
-          .whereLayer("manager")
-          .mayOnlyAccessLayers("raft-state")
-          .whereLayer("docker-api")
-          .mayOnlyAccessLayers("raft-state")
-          .whereLayer("ingress-lb")
-          .mayOnlyAccessLayers("overlay-net")
-          .whereLayer("worker")
-          .mayOnlyAccessLayers("overlay-net", "ingress-lb")
-          .whereLayer("cli")
-          .mayNotBeAccessedByAnyLayer();
+  static void modulesDependInOneDirection(JavaClasses classes) {
+    USES.forEach(
+        (module, allowed) ->
+            noClasses()
+                .that()
+                .resideInAPackage("dev.skein." + module + "..")
+                .should()
+                .dependOnClassesThat(
+                    DescribedPredicate.describe(
+                        "belong to other modules than " + allowed,
+                        type -> isForeign(type.getPackageName(), module, allowed)))
+                .check(classes));
+  }
+
+  @ArchTest
+  static final ArchRule packagesFormNoCircle =
+      slices().matching("dev.skein.(**)").should().beFreeOfCycles();
 
   @ArchTest
   static final ArchRule onlyOnePackageKnowsRatis =
@@ -65,4 +61,20 @@ class ArchitectureTest {
           .should()
           .dependOnClassesThat()
           .resideInAPackage("org.apache.ratis..");
+
+  private static boolean isForeign(String name, String module, Set<String> allowed) {
+    var words = name.split("\\.", -1);
+    return name.startsWith("dev.skein.")
+        && !Set.of("proto", "model", "containerd").contains(words[2])
+        && !words[2].equals(module)
+        && !allowed.contains(words[2]);
+  }
+
+  static final class NotGenerated implements ImportOption {
+    @Override
+    public boolean includes(Location location) {
+      return !location.contains("/dev/skein/proto/")
+          && !location.contains("/dev/skein/containerd/");
+    }
+  }
 }

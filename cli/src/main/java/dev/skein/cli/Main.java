@@ -1,8 +1,10 @@
 package dev.skein.cli;
 
-import dev.skein.cli.command.CommandContext;
-import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.cli.resident.Resident;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;

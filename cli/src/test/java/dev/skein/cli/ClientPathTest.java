@@ -7,7 +7,9 @@ import com.google.gson.JsonParser;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import dev.skein.model.template.Template;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.model.UserText;
+import dev.skein.template.Template;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -20,7 +22,16 @@ import picocli.CommandLine;
 /// What makes the client start fast: it knows nothing of the daemon's libraries.
 class ClientPathTest {
   private static final List<String> PACKAGES =
-      List.of("client", "command", "format", "progress", "value", "whoami", "train", "resident");
+      List.of(
+          "client",
+          "command",
+          "format",
+          "framework",
+          "progress",
+          "value",
+          "whoami",
+          "train",
+          "resident");
 
   @Test
   void theClientKnowsNoneOfTheDaemonsLibraries() {
@@ -32,7 +43,8 @@ class ClientPathTest {
                 "belong to the client",
                 type ->
                     PACKAGES.stream()
-                        .anyMatch(name -> type.getPackageName().equals("dev.skein.cli." + name))));
+                        .anyMatch(
+                            name -> type.getPackageName().startsWith("dev.skein.cli." + name))));
     assertThat(client).hasSizeGreaterThan(PACKAGES.size());
     noClasses()
         .should()
@@ -71,7 +83,12 @@ class ClientPathTest {
                     "-Xlog:class+load",
                     "-cp",
                     String.join(
-                        File.pathSeparator, classes, gson, picocli, location(Template.class)),
+                        File.pathSeparator,
+                        classes,
+                        gson,
+                        picocli,
+                        location(Template.class),
+                        location(UserText.class)),
                     "dev.skein.cli.Main",
                     "-H",
                     "unix:///nowhere/s",
@@ -84,10 +101,10 @@ class ClientPathTest {
     assertThat(process.exitValue()).isEqualTo(ExitCode.UNREACHABLE);
     assertThat(output)
         .contains("Cannot connect to the Skein daemon at unix:///nowhere/s. Is the daemon running?")
-        .contains("dev.skein.cli.command.NodeListing ")
+        .contains("dev.skein.cli.command.node.NodeListing ")
         .doesNotContain("java.util.logging.LogManager ")
         .doesNotContain("com.google.gson.Gson ")
-        .doesNotContain("dev.skein.cli.command.ServiceCreate ");
+        .doesNotContain("dev.skein.cli.command.service.ServiceCreate ");
   }
 
   private static String location(Class<?> type) {

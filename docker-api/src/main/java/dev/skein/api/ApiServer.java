@@ -1,11 +1,15 @@
 package dev.skein.api;
 
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.ApiLimits;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
-import dev.skein.api.route.MonitorRoutes;
 import dev.skein.api.route.RouteTable;
+import dev.skein.api.route.system.MonitorRoutes;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;

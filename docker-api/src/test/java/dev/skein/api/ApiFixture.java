@@ -1,5 +1,7 @@
 package dev.skein.api;
 
+import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.ApiLimits;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.JoinTokens;
 import dev.skein.proto.v1.ManagerStatus;

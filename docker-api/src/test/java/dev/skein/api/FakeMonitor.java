@@ -1,5 +1,6 @@
 package dev.skein.api;
 
+import dev.skein.api.backend.Monitor;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;

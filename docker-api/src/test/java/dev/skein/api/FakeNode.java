@@ -1,5 +1,8 @@
 package dev.skein.api;
 
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.NodeSupport;
+import dev.skein.api.http.ApiException;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;

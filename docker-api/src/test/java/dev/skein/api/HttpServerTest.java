@@ -2,6 +2,7 @@ package dev.skein.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.api.http.ApiLimits;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package dev.skein.api;
 
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.Pem;
-import dev.skein.manager.ca.RootAuthority;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RootCa;
 import io.netty.handler.ssl.JdkSslContext;

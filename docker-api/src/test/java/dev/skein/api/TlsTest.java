@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.ApiLimits;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;

@@ -1,6 +1,6 @@
 package dev.skein.ingress;
 
-import dev.skein.model.monitor.Latency;
+import dev.skein.metrics.Latency;
 import java.util.List;
 
 /// Counters of every published port since this process opened it.

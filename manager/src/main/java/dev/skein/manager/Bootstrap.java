@@ -1,6 +1,6 @@
 package dev.skein.manager;
 
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;

@@ -1,10 +1,17 @@
 package dev.skein.node;
 
-import dev.skein.api.ApiConfig;
-import dev.skein.api.ApiLimits;
 import dev.skein.api.ApiServer;
-import dev.skein.api.LocalNode;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.ApiLimits;
+import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.directory.DaemonLock;
+import dev.skein.node.member.LocalWorkers;
+import dev.skein.node.member.SwitchedChannel;
 import dev.skein.node.monitor.FileAuditLog;
+import dev.skein.node.process.DaemonOptions;
+import dev.skein.node.process.OpenFiles;
+import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.worker.UnattendedTasks;
@@ -70,7 +77,7 @@ public final class Daemon implements AutoCloseable {
   }
 
   /// The node as the API uses it.
-  LocalNode node() {
+  public LocalNode node() {
     return node;
   }
 

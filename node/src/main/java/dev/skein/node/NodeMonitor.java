@@ -2,12 +2,16 @@ package dev.skein.node;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.api.Monitor;
+import dev.skein.api.backend.Monitor;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.member.RaftMetrics;
+import dev.skein.node.member.Member;
 import dev.skein.node.monitor.FileAuditLog;
 import dev.skein.node.monitor.ProcessMetrics;
 import dev.skein.node.monitor.Scrape;
+import dev.skein.node.process.DaemonOptions;
+import dev.skein.node.process.OpenFiles;
+import dev.skein.node.process.SystemClock;
 import dev.skein.node.support.Doctor;
 import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.AuditQuery;

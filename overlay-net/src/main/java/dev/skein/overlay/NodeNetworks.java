@@ -1,8 +1,8 @@
 package dev.skein.overlay;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Fabric;
 import dev.skein.overlay.wiring.KernelSupport;

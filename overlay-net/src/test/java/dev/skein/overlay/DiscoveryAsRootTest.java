@@ -7,8 +7,8 @@ import static dev.skein.overlay.Hosts.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.ByteBuffer;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkDelta;

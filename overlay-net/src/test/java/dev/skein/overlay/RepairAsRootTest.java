@@ -7,8 +7,8 @@ import static dev.skein.overlay.Hosts.get;
 import static dev.skein.overlay.Hosts.isCutOff;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Diagnosis;
 import java.io.IOException;
 import java.nio.file.Files;

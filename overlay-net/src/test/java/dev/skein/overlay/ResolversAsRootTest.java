@@ -4,8 +4,8 @@ import static dev.skein.overlay.Hosts.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.dns.ResolverOptions;
-import dev.skein.overlay.kernel.Namespace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

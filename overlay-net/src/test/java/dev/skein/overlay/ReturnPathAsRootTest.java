@@ -6,8 +6,8 @@ import static dev.skein.overlay.Hosts.get;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;

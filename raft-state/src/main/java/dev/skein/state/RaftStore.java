@@ -1,8 +1,8 @@
 package dev.skein.state;
 
+import dev.skein.metrics.Latency;
+import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
-import dev.skein.model.monitor.Latency;
-import dev.skein.model.monitor.Metrics;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ratis.RaftException;
 import dev.skein.state.ratis.RaftNode;

@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import com.sun.management.OperatingSystemMXBean;
+import dev.skein.host.cgroup.Feature;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.EngineDescription;
@@ -9,7 +10,6 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
 import dev.skein.worker.agent.AgentCore;
-import dev.skein.worker.runtime.Feature;
 import dev.skein.worker.runtime.TaskRuntime;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;

@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.kernel.KernelMesh;
@@ -7,7 +8,6 @@ import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.NodeNetworks;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.table.NetworkTable;
 import java.net.InetAddress;
 import java.util.HashMap;

@@ -1,12 +1,12 @@
 package dev.skein.worker;
 
+import dev.skein.host.file.FileTree;
 import dev.skein.model.RegistryAuths;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.RegistryAuth;
-import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.engine.ContainerNetworks;
 import dev.skein.worker.engine.NodeEngine;
 import dev.skein.worker.local.JoinedNetworksService;

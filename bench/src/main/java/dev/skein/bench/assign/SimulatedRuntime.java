@@ -1,13 +1,13 @@
 package dev.skein.bench.assign;
 
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.skein.bench.assign;
 
-import dev.skein.cli.RealTime;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.NodeTls;

@@ -4,9 +4,9 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 

@@ -1,7 +1,7 @@
 package dev.skein.bench.cluster;
 
-import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;

@@ -1,17 +1,17 @@
 package dev.skein.bench.cluster;
 
 import com.google.gson.JsonArray;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
-import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevCluster.Check;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,6 @@ package dev.skein.bench.fault;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
@@ -11,6 +10,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

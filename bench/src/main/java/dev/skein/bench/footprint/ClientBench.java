@@ -2,8 +2,8 @@ package dev.skein.bench.footprint;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.util.ArrayList;

@@ -1,6 +1,7 @@
 package dev.skein.bench.mesh;
 
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
@@ -8,7 +9,6 @@ import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.kernel.KernelMesh;
 import dev.skein.ingress.proxy.ProxyMesh;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;

@@ -2,11 +2,11 @@ package dev.skein.bench.overlay;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.mesh.BulkSource;
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkUpdate;

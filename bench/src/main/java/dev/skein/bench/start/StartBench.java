@@ -3,11 +3,11 @@ package dev.skein.bench.start;
 import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 

@@ -2,14 +2,14 @@ package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
 import dev.skein.bench.cluster.ProcessUse;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.file.FileTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -2,8 +2,8 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.nio.file.Path;

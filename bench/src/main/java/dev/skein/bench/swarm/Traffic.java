@@ -1,8 +1,8 @@
 package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
-import dev.skein.cli.RealTime;
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

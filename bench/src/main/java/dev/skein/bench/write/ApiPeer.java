@@ -2,7 +2,7 @@ package dev.skein.bench.write;
 
 import dev.skein.bench.cluster.ControlConnection;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;

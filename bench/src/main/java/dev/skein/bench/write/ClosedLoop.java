@@ -1,7 +1,7 @@
 package dev.skein.bench.write;
 
 import dev.skein.bench.Figures;
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

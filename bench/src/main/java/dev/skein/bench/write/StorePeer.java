@@ -1,14 +1,14 @@
 package dev.skein.bench.write;
 
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.RealTime;
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.RootAuthority;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.file.FileTree;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.worker.disk.FileTree;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;

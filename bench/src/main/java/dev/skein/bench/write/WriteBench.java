@@ -2,7 +2,7 @@ package dev.skein.bench.write;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.ProcessUse;
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.state.seal.BoringSsl;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package dev.skein.chaos.command;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
-import dev.skein.cli.ExitCode;
-import dev.skein.cli.command.Command.Leaf;
-import dev.skein.cli.command.Flag;
 import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
 import java.util.stream.Collectors;
 
 /// `skein chaos list`

@@ -1,7 +1,7 @@
 package dev.skein.chaos.command;
 
-import dev.skein.cli.command.FailureException;
 import dev.skein.cli.dev.ProcessStamp;
+import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package dev.skein.chaos.exercise;
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonParseException;
-import dev.skein.cli.command.FailureException;
+import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

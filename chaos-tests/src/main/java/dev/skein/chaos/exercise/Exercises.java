@@ -7,7 +7,7 @@ import dev.skein.chaos.exercise.Plot.Victim;
 import dev.skein.chaos.experiment.ExperimentReader;
 import dev.skein.chaos.experiment.Problem;
 import dev.skein.chaos.experiment.YamlField;
-import dev.skein.cli.command.FailureException;
+import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

@@ -4,7 +4,7 @@ import dev.skein.chaos.exercise.Attempt.Begun;
 import dev.skein.chaos.exercise.Attempt.Seen;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
-import dev.skein.cli.command.Interrupts;
+import dev.skein.cli.framework.Interrupts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

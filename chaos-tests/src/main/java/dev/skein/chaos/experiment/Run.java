@@ -7,7 +7,7 @@ import dev.skein.chaos.history.History;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.workload.Audit;
-import dev.skein.cli.command.Interrupts;
+import dev.skein.cli.framework.Interrupts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

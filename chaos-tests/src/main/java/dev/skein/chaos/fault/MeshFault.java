@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;

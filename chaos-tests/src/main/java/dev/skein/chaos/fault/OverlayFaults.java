@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.cli.client.TrialNetwork;
 import dev.skein.cli.format.Json;
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.file.Files;

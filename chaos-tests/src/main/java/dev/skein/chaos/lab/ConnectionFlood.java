@@ -1,6 +1,6 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;

@@ -1,7 +1,7 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.chaos.lab.FramePort.Readiness;
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

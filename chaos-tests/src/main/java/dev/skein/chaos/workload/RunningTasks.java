@@ -1,6 +1,6 @@
 package dev.skein.chaos.workload;
 
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Set;

@@ -2,9 +2,9 @@ package dev.skein.chaos.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.cli.command.CommandContext;
-import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.value.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;

@@ -1,6 +1,6 @@
 package dev.skein.chaos.cluster;
 
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileVisitResult;

@@ -1,6 +1,6 @@
 package dev.skein.chaos.cluster;
 
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package dev.skein.chaos.cluster;
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,7 +7,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.TaskProcesses;
-import dev.skein.node.DaemonProcess;
+import dev.skein.node.directory.DaemonProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

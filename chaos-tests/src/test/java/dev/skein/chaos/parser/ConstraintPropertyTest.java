@@ -8,8 +8,8 @@ import static dev.skein.chaos.parser.Texts.several;
 import static dev.skein.chaos.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.schedule.Constraint;
-import dev.skein.manager.schedule.ConstraintException;
+import dev.skein.manager.plan.schedule.Constraint;
+import dev.skein.manager.plan.schedule.ConstraintException;
 import dev.skein.proto.v1.Node;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.ForAll;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
-import dev.skein.api.ApiException;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Request;
 import dev.skein.api.json.ProtoJson;

@@ -11,8 +11,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
-import dev.skein.model.template.Template;
-import dev.skein.model.template.TemplateException;
+import dev.skein.template.Template;
+import dev.skein.template.TemplateException;
 import java.util.Locale;
 import java.util.Optional;
 import net.jqwik.api.Arbitraries;

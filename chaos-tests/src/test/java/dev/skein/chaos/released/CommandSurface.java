@@ -1,9 +1,9 @@
 package dev.skein.chaos.released;
 
-import dev.skein.cli.ExitCode;
-import dev.skein.cli.command.Command;
-import dev.skein.cli.command.Flag;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,6 @@
 package dev.skein.chaos.released;
 
-import dev.skein.api.ApiConfig;
+import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.Route;
 import dev.skein.api.route.RouteTable;
 import io.grpc.CallOptions;

@@ -6,7 +6,7 @@ import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.cluster.Cli;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.TaskProcesses;
-import dev.skein.node.TaskLeftovers;
+import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.state.SnapshotCodec;
 import java.io.IOException;
 import java.nio.file.Files;

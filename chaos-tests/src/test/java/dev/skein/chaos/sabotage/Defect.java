@@ -99,7 +99,7 @@ public enum Defect {
       1,
       List.of(
           new Redirection(
-              "dev.skein.manager.reconcile.ReconcilePlanner$Round",
+              "dev.skein.manager.plan.reconcile.ReconcilePlanner$Round",
               "dev.skein.manager.plan.Plan$Builder",
               "create",
               "createTwice"))),
@@ -112,7 +112,7 @@ public enum Defect {
       1,
       List.of(
           new Redirection(
-              "dev.skein.manager.control.Events",
+              "dev.skein.manager.query.Events",
               "dev.skein.state.Commit",
               "changes",
               "changesMostly")));

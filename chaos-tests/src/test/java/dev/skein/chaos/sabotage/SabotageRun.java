@@ -13,7 +13,7 @@ import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

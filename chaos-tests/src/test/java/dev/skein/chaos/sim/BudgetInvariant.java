@@ -2,10 +2,10 @@ package dev.skein.chaos.sim;
 
 import static dev.skein.chaos.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.DisruptionBudget;
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.schedule.Requirements;
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

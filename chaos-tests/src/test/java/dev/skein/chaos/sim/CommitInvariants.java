@@ -1,11 +1,11 @@
 package dev.skein.chaos.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
-import dev.skein.manager.plan.Jobs;
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.restart.RestartPlanner;
-import dev.skein.manager.schedule.HostPort;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.restart.RestartPlanner;
+import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

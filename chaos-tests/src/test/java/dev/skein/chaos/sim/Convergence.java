@@ -1,11 +1,11 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.autoscale.AutoscaleCore;
-import dev.skein.manager.plan.Jobs;
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.schedule.ServiceRevisions;
-import dev.skein.manager.schedule.WaitReasons;
+import dev.skein.manager.duty.autoscale.AutoscaleCore;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.NodeState;

@@ -2,8 +2,8 @@ package dev.skein.chaos.sim;
 
 import static dev.skein.chaos.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.restart.RestartDecision;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.restart.RestartDecision;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

@@ -2,13 +2,13 @@ package dev.skein.chaos.sim;
 
 import static dev.skein.chaos.sim.CommitInvariants.require;
 
-import dev.skein.manager.loop.ControlCore;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
-import dev.skein.manager.plan.Jobs;
-import dev.skein.manager.plan.Lineage;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.schedule.ServiceRevisions;
+import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;

@@ -2,10 +2,10 @@ package dev.skein.chaos.sim;
 
 import static dev.skein.chaos.sim.CommitInvariants.require;
 
-import dev.skein.manager.plan.DisruptionBudget;
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.schedule.ServiceRevisions;
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;

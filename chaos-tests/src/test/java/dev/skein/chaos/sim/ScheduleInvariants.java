@@ -2,11 +2,11 @@ package dev.skein.chaos.sim;
 
 import static dev.skein.chaos.sim.CommitInvariants.require;
 
-import dev.skein.manager.cron.CronException;
-import dev.skein.manager.cron.CronSchedule;
-import dev.skein.manager.plan.Jobs;
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.reconcile.RunPlanner;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.cron.CronException;
+import dev.skein.manager.fact.cron.CronSchedule;
+import dev.skein.manager.plan.reconcile.RunPlanner;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

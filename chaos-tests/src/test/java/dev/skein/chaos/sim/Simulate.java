@@ -1,6 +1,6 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.cli.RealTime;
+import dev.skein.cli.framework.RealTime;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;

@@ -1,11 +1,11 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.control.Admission;
-import dev.skein.manager.control.Mutation;
-import dev.skein.manager.control.Rejection;
-import dev.skein.manager.control.SpecLimits;
-import dev.skein.manager.loop.Planners;
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Capability;

@@ -3,9 +3,9 @@ package dev.skein.chaos.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.loop.Planners;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.volume.ClaimPlanner;
+import dev.skein.manager.plan.claim.ClaimPlanner;
+import dev.skein.manager.plan.loop.Planners;
 import dev.skein.state.IdSource;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.dispatch.ProposalOutcome;
+import dev.skein.manager.session.dispatch.ProposalOutcome;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;

@@ -1,14 +1,14 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.autoscale.AutoscaleCore;
-import dev.skein.manager.control.Admission;
-import dev.skein.manager.control.Rejection;
-import dev.skein.manager.dispatch.DispatchEffect;
-import dev.skein.manager.dispatch.DispatcherCore;
-import dev.skein.manager.dispatch.ProposalOutcome;
-import dev.skein.manager.loop.ControlCore;
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.duty.autoscale.AutoscaleCore;
 import dev.skein.manager.plan.Planner;
-import dev.skein.manager.stats.ClusterStats;
+import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.dispatch.DispatchEffect;
+import dev.skein.manager.session.dispatch.DispatcherCore;
+import dev.skein.manager.session.dispatch.ProposalOutcome;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;

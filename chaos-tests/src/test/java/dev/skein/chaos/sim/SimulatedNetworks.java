@@ -1,8 +1,8 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.control.Mutation.CreateObject;
-import dev.skein.manager.control.Mutation.RemoveObject;
-import dev.skein.manager.plan.Endpoints;
+import dev.skein.manager.admission.Mutation.CreateObject;
+import dev.skein.manager.admission.Mutation.RemoveObject;
+import dev.skein.manager.fact.Endpoints;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.NetworkAttachment;

@@ -1,7 +1,7 @@
 package dev.skein.chaos.sim;
 
 import dev.skein.proto.v1.TaskSpec;
-import dev.skein.worker.agent.TaskEvent;
+import dev.skein.worker.agent.task.TaskEvent;
 import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;

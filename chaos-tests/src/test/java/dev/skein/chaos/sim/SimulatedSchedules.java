@@ -1,6 +1,6 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.plan.Jobs;
+import dev.skein.manager.fact.Jobs;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;

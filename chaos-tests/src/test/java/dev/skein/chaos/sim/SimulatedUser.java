@@ -1,7 +1,7 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.control.Mutation;
-import dev.skein.manager.plan.Jobs;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.fact.Jobs;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;

@@ -1,9 +1,9 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.plan.DisruptionBudget;
-import dev.skein.manager.plan.Jobs;
-import dev.skein.manager.plan.Slot;
-import dev.skein.manager.schedule.ServiceRevisions;
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

@@ -1,7 +1,7 @@
 package dev.skein.chaos.sim;
 
-import dev.skein.manager.plan.Lineage;
-import dev.skein.manager.plan.Slot;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.Pem;
-import dev.skein.manager.ca.RootAuthority;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.ControlGrpc;

@@ -10,7 +10,7 @@ import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.cli.format.Json;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;

@@ -8,7 +8,7 @@ import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.cluster.Script;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,7 +8,7 @@ import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.cluster.Outcome;
 import dev.skein.chaos.cluster.Script;
 import dev.skein.chaos.cluster.TestCluster;
-import dev.skein.node.DaemonProcess;
+import dev.skein.node.directory.DaemonProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

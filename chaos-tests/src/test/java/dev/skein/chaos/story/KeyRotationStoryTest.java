@@ -10,7 +10,7 @@ import dev.skein.chaos.cluster.Docker;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
 import dev.skein.cli.client.ApiException;
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;

@@ -14,7 +14,7 @@ import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.net.Socket;

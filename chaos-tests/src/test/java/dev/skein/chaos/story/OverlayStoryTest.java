@@ -13,7 +13,7 @@ import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Underlay;
 import java.io.IOException;
 import java.nio.file.Files;

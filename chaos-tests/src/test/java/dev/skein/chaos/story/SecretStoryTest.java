@@ -10,7 +10,7 @@ import dev.skein.chaos.cluster.Docker;
 import dev.skein.chaos.cluster.Tasks;
 import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.chaos.cluster.TestNode;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

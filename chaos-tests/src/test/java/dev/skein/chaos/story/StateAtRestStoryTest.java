@@ -138,7 +138,7 @@ final class StateAtRestStoryTest {
       }
     } finally {
       DataFiles.copy(intact, manager.data());
-      dev.skein.worker.disk.FileTree.delete(intact);
+      dev.skein.host.file.FileTree.delete(intact);
     }
     manager.start();
     CLUSTER.awaitReady(2, 1);
@@ -192,7 +192,7 @@ final class StateAtRestStoryTest {
         new Damage(
             "the replicated state is gone, as from a disk that was wiped or is not mounted",
             data -> {
-              dev.skein.worker.disk.FileTree.delete(data.resolve("raft"));
+              dev.skein.host.file.FileTree.delete(data.resolve("raft"));
               return data.resolve("raft");
             }),
         new Damage(

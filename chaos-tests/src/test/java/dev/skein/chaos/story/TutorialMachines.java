@@ -9,7 +9,7 @@ import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;

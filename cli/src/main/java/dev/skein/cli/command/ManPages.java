@@ -1,7 +1,9 @@
 package dev.skein.cli.command;
 
-import dev.skein.cli.command.Command.Group;
-import dev.skein.cli.command.Command.Leaf;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Help;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

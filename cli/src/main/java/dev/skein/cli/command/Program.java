@@ -1,10 +1,20 @@
 package dev.skein.cli.command;
 
-import dev.skein.cli.ExitCode;
-import dev.skein.cli.command.Command.Entry;
-import dev.skein.cli.command.Command.Group;
-import dev.skein.cli.command.Command.Leaf;
-import dev.skein.model.template.TemplateException;
+import dev.skein.cli.command.system.VersionCommand;
+import dev.skein.cli.framework.ArgumentParser;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Failures;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.Help;
+import dev.skein.cli.framework.Suggestion;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,5 @@
-/// The commands with their flags and help, and the parser that finds and runs them.
+/// The tree of all commands, and the program that finds and runs one. Each noun has a package
+/// below.
 @NullMarked
 package dev.skein.cli.command;
 

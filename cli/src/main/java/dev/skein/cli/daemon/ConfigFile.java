@@ -1,9 +1,9 @@
 package dev.skein.cli.daemon;
 
-import dev.skein.cli.command.Arguments;
-import dev.skein.cli.command.FailureException;
-import dev.skein.cli.command.Flag;
 import dev.skein.cli.format.Human;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
 import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.model.TextFile;
 import dev.skein.model.UserText;

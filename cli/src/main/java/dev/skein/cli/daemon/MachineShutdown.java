@@ -1,6 +1,6 @@
 package dev.skein.cli.daemon;
 
-import dev.skein.cli.command.Interrupts;
+import dev.skein.cli.framework.Interrupts;
 import dev.skein.node.Daemon;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;

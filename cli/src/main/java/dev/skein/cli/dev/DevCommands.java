@@ -1,16 +1,16 @@
 package dev.skein.cli.dev;
 
-import dev.skein.cli.ExitCode;
-import dev.skein.cli.command.Arguments;
-import dev.skein.cli.command.Command;
-import dev.skein.cli.command.Command.Entry;
-import dev.skein.cli.command.Command.Group;
-import dev.skein.cli.command.Command.Leaf;
-import dev.skein.cli.command.CommandContext;
-import dev.skein.cli.command.CommandProvider;
-import dev.skein.cli.command.Flag;
-import dev.skein.cli.command.UsageException;
 import dev.skein.cli.format.Table;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.CommandProvider;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

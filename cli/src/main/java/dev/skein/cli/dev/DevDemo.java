@@ -1,10 +1,10 @@
 package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Query;
-import dev.skein.cli.command.CommandContext;
-import dev.skein.cli.command.FailureException;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;

@@ -2,12 +2,12 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import dev.skein.model.Defaults;
-import dev.skein.node.DaemonProcess;
-import dev.skein.node.TaskLeftovers;
-import dev.skein.worker.disk.FileTree;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessStat;
+import dev.skein.node.directory.DaemonProcess;
+import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

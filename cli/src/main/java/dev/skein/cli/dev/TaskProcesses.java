@@ -1,7 +1,7 @@
 package dev.skein.cli.dev;
 
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessStat;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;

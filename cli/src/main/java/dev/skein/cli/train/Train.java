@@ -1,9 +1,9 @@
 package dev.skein.cli.train;
 
 import dev.skein.cli.Main;
-import dev.skein.cli.command.CommandContext;
-import dev.skein.cli.command.Interrupts;
 import dev.skein.cli.command.Program;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
 import dev.skein.cli.whoami.Identity;

@@ -3,6 +3,7 @@ package dev.skein.cli.command;
 import static dev.skein.cli.command.CommandLineFixture.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.framework.Command;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,7 @@
 package dev.skein.cli.command;
 
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.train.CannedDaemon;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
@@ -19,7 +21,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /// Runs whole commands in this process against a daemon that answers what the test says.
-final class CommandLineFixture implements AutoCloseable {
+public final class CommandLineFixture implements AutoCloseable {
   static final Instant NOW = Instant.parse("2026-03-01T12:00:00Z");
 
   private final Path directory;
@@ -31,7 +33,7 @@ final class CommandLineFixture implements AutoCloseable {
   private final SteppedTime time = new SteppedTime();
   private boolean terminal;
 
-  CommandLineFixture() throws IOException {
+  public CommandLineFixture() throws IOException {
     directory = Files.createTempDirectory("skein-cli");
     daemon = new CannedDaemon(directory.resolve("s"), this::answer);
     environment.put("SKEIN_HOST", host());
@@ -44,7 +46,7 @@ final class CommandLineFixture implements AutoCloseable {
   }
 
   /// Answers requests whose method and target start so; of several the longest beginning counts.
-  CommandLineFixture on(String start, String json) {
+  public CommandLineFixture on(String start, String json) {
     return on(start, () -> Answer.json(200, json));
   }
 
@@ -84,7 +86,7 @@ final class CommandLineFixture implements AutoCloseable {
     return answer == null ? Answer.json(404, "{\"message\":\"page not found\"}") : answer.get();
   }
 
-  Result run(String... words) {
+  public Result run(String... words) {
     out.reset();
     err.reset();
     PrintStream outStream = new PrintStream(out, true, StandardCharsets.UTF_8);
@@ -109,7 +111,7 @@ final class CommandLineFixture implements AutoCloseable {
   }
 
   /// The body of the last request that starts so.
-  String body(String start) {
+  public String body(String start) {
     return daemon.requests().stream()
         .filter(request -> request.line().startsWith(start))
         .reduce((first, second) -> second)
@@ -123,7 +125,7 @@ final class CommandLineFixture implements AutoCloseable {
     Files.deleteIfExists(directory);
   }
 
-  record Result(int code, String out, String err) {}
+  public record Result(int code, String out, String err) {}
 
   /// Time that passes only while a command waits.
   private static final class SteppedTime implements Interrupts {

@@ -3,6 +3,8 @@ package dev.skein.cli.command;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.framework.ArgumentParser;
+import dev.skein.cli.framework.Command;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import dev.skein.cli.Main;
-import dev.skein.cli.command.Command.Group;
-import dev.skein.cli.command.Command.Leaf;
 import dev.skein.cli.command.CommandLineFixture.Result;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.train.CannedDaemon.Answer;
-import dev.skein.model.template.Template;
+import dev.skein.template.Template;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

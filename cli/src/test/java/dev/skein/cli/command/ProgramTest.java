@@ -4,6 +4,8 @@ import static dev.skein.cli.command.CommandLineFixture.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.command.CommandLineFixture.Result;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.Flag;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -3,8 +3,8 @@ package dev.skein.cli.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.cli.command.Arguments;
-import dev.skein.cli.command.Flag;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Flag;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

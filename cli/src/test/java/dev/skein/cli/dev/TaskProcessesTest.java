@@ -2,7 +2,7 @@ package dev.skein.cli.dev;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.process.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.model.template.Template;
-import dev.skein.model.template.TemplateException;
+import dev.skein.template.Template;
+import dev.skein.template.TemplateException;
 import java.io.StringReader;
 import java.time.Instant;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.skein.api.http;
 
-import static dev.skein.api.ApiException.badRequest;
+import static dev.skein.api.http.ApiException.badRequest;
 
 /// A version of Docker's API, always 1.x.
 public record ApiVersion(int minor) implements Comparable<ApiVersion> {
@@ -15,7 +15,7 @@ public record ApiVersion(int minor) implements Comparable<ApiVersion> {
   private static final int MAX_DIGITS = 4;
 
   /// @param text from the path, without the `v`: `1.47`
-  /// @throws dev.skein.api.ApiException 400 for an unsupported version
+  /// @throws dev.skein.api.http.ApiException 400 for an unsupported version
   static ApiVersion parse(String text) {
     var dot = text.indexOf('.');
     var major = dot < 0 ? text : text.substring(0, dot);

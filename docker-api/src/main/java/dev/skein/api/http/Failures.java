@@ -1,6 +1,5 @@
 package dev.skein.api.http;
 
-import dev.skein.api.ApiException;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;

@@ -2,8 +2,6 @@ package dev.skein.api.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.api.ApiConfig;
-import dev.skein.api.ApiLimits;
 import dev.skein.model.KeyFiles;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;

@@ -1,6 +1,6 @@
 package dev.skein.api.http;
 
-import static dev.skein.api.ApiException.badRequest;
+import static dev.skein.api.http.ApiException.badRequest;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -68,7 +68,7 @@ public record Request(
 
   /// The body as a JSON object; an empty body is an empty object.
   ///
-  /// @throws dev.skein.api.ApiException 400 if it is anything else
+  /// @throws dev.skein.api.http.ApiException 400 if it is anything else
   public JsonObject json() {
     if (body.isEmpty()) {
       return new JsonObject();

@@ -1,6 +1,5 @@
 package dev.skein.api.http;
 
-import dev.skein.api.ApiLimits;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package dev.skein.api.http;
 
-import static dev.skein.api.ApiException.badRequest;
-import static dev.skein.api.ApiException.notFound;
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.http.ApiException.notFound;
 
 import com.google.protobuf.ByteString;
 import io.netty.handler.codec.http.QueryStringDecoder;
@@ -26,7 +26,8 @@ public final class Router {
   ///
   /// @param uri from the request line
   /// @param userAgent the header's value, or ""
-  /// @throws dev.skein.api.ApiException 404 without a matching route, 400 for a malformed URI or an
+  /// @throws dev.skein.api.http.ApiException 404 without a matching route, 400 for a malformed URI
+  ///     or an
   ///     unsupported version
   public Response route(
       String method, String uri, String userAgent, String registryAuth, ByteString body)

@@ -1,7 +1,6 @@
 package dev.skein.api.http;
 
 import com.google.protobuf.ByteString;
-import dev.skein.api.ApiException;
 import io.grpc.Context;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;

@@ -1,6 +1,6 @@
 package dev.skein.api.json;
 
-import static dev.skein.api.ApiException.badRequest;
+import static dev.skein.api.http.ApiException.badRequest;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
@@ -11,7 +11,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Duration;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
-import dev.skein.api.ApiException;
+import dev.skein.api.http.ApiException;
 import dev.skein.model.LetterCase;
 import java.math.BigInteger;
 import java.time.DateTimeException;

@@ -1,7 +1,7 @@
 package dev.skein.api.route;
 
 import com.google.gson.JsonArray;
-import dev.skein.api.ApiException;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import java.util.List;

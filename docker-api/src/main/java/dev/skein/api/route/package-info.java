@@ -1,4 +1,5 @@
-/// The API's routes: one class per noun, translating HTTP and JSON to the control API.
+/// The table of all routes. Each noun has a package below, which translates HTTP and JSON to the
+/// control API.
 @NullMarked
 package dev.skein.api.route;
 

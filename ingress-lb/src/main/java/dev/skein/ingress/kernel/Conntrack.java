@@ -2,9 +2,9 @@ package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.PortKey;
 import dev.skein.model.Ports;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,5 +1,6 @@
 package dev.skein.ingress.kernel;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
@@ -9,7 +10,6 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.Inet4Address;

@@ -1,8 +1,8 @@
 package dev.skein.ingress.kernel;
 
+import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Nftables;
 import dev.skein.ingress.PortKey;
-import dev.skein.overlay.kernel.Namespace;
-import dev.skein.overlay.kernel.Nftables;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -1,11 +1,11 @@
 package dev.skein.ingress.kernel;
 
+import dev.skein.host.net.NftBatch;
+import dev.skein.host.net.NftRule;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.Affinity;
-import dev.skein.overlay.kernel.NftBatch;
-import dev.skein.overlay.kernel.NftRule;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.SessionAffinity;

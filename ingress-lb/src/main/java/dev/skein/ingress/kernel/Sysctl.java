@@ -1,6 +1,6 @@
 package dev.skein.ingress.kernel;
 
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

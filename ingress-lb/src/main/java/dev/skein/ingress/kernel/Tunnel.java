@@ -1,8 +1,8 @@
 package dev.skein.ingress.kernel;
 
-import dev.skein.overlay.kernel.Firewall;
-import dev.skein.overlay.kernel.Namespace;
-import dev.skein.overlay.kernel.Router;
+import dev.skein.host.net.Firewall;
+import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Router;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
-import dev.skein.model.monitor.Latency;
+import dev.skein.metrics.Latency;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 

@@ -2,6 +2,7 @@ package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -11,7 +12,6 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.TestClient;
 import dev.skein.ingress.proxy.ProxyMesh;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.io.Closeable;

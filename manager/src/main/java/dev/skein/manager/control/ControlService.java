@@ -1,12 +1,21 @@
 package dev.skein.manager.control;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.explain.ServiceExplanation;
-import dev.skein.manager.network.NetworkMembers;
-import dev.skein.manager.plan.Slot;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.RearrangeAdmission;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.query.EventFilter;
+import dev.skein.manager.query.EventLog;
+import dev.skein.manager.query.Listing;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.query.explain.ServiceExplanation;
+import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
-import dev.skein.manager.stats.ClusterStats;
-import dev.skein.manager.stats.StatsView;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateObjectResponse;

@@ -1,5 +1,4 @@
-/// The control API on the leader: validates requests ([Admission]), shows objects and streams
-/// events.
+/// The control API on the leader: passes changes to admission, and questions to the queries.
 @NullMarked
 package dev.skein.manager.control;
 

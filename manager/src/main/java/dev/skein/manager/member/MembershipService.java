@@ -1,9 +1,10 @@
 package dev.skein.manager.member;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.auth.Caller;
-import dev.skein.manager.auth.CallerInterceptor;
+import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.proto.v1.DataKey;
 import dev.skein.proto.v1.JoinRaftRequest;
 import dev.skein.proto.v1.JoinRaftResponse;

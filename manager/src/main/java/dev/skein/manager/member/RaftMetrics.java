@@ -1,6 +1,6 @@
 package dev.skein.manager.member;
 
-import dev.skein.model.monitor.Metrics;
+import dev.skein.metrics.Metrics;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.PeerStatus;
 import dev.skein.state.ratis.RaftNode;

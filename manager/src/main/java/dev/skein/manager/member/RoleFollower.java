@@ -1,6 +1,6 @@
 package dev.skein.manager.member;
 
-import dev.skein.manager.LeaderDuty;
+import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
 import dev.skein.state.Resync;

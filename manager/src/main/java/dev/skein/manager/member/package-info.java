@@ -1,4 +1,5 @@
-/// Manager membership: joining and leaving the Raft group, and following the roles that users set.
+/// Membership: certificates for nodes, joining and leaving the Raft group, and following the roles
+/// that users set.
 @NullMarked
 package dev.skein.manager.member;
 

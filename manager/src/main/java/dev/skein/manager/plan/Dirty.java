@@ -1,5 +1,7 @@
 package dev.skein.manager.plan;
 
+import dev.skein.manager.fact.Lineages;
+import dev.skein.manager.fact.Slot;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

@@ -1,5 +1,7 @@
 package dev.skein.manager.plan;
 
+import dev.skein.manager.fact.Slot;
+
 /// Something to examine again.
 public sealed interface DirtyKey {
   record OfService(String id) implements DirtyKey {}

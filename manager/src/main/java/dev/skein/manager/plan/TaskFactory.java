@@ -1,5 +1,8 @@
 package dev.skein.manager.plan;
 
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Slot;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

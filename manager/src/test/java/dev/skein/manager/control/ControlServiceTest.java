@@ -1,12 +1,18 @@
 package dev.skein.manager.control;
 
-import static dev.skein.manager.control.Specs.manager;
-import static dev.skein.manager.control.Specs.peer;
-import static dev.skein.manager.control.Specs.worker;
+import static dev.skein.manager.admission.Specs.manager;
+import static dev.skein.manager.admission.Specs.peer;
+import static dev.skein.manager.admission.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.SpecLimits;
+import dev.skein.manager.admission.Specs;
+import dev.skein.manager.query.EventLog;
+import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.CallThreads;
-import dev.skein.manager.stats.ClusterStats;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;

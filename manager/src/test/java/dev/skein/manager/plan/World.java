@@ -3,8 +3,10 @@ package dev.skein.manager.plan;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.loop.ControlCore;
-import dev.skein.manager.loop.Planners;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.plan.loop.Planners;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;

@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.GetRootCertificateResponse;

@@ -1,8 +1,8 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.auth.Validity;
-import dev.skein.manager.ca.Pem;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.rpc.auth.NodeSubject;
+import dev.skein.manager.rpc.auth.Validity;
 import dev.skein.state.seal.UnlockKey;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;

@@ -1,6 +1,6 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.ca.Pem;
+import dev.skein.manager.member.ca.Pem;
 import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.NodeRole;
 import java.security.cert.CertificateException;

@@ -46,7 +46,7 @@ public final class NodeTls {
 
   /// For a manager's server. Callers may come without a certificate, as joining nodes do; a
   /// certificate must be a member's. It may be expired, so that the node can renew it;
-  /// [dev.skein.manager.auth.CallerInterceptor] allows nothing else.
+  /// [dev.skein.manager.rpc.auth.CallerInterceptor] allows nothing else.
   public ServerCredentials serverCredentials() {
     return Handshake.server(keyManager(), new CallerTrust());
   }

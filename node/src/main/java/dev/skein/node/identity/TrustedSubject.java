@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.auth.Validity;
+import dev.skein.manager.rpc.auth.NodeSubject;
+import dev.skein.manager.rpc.auth.Validity;
 import dev.skein.state.seal.BoringSsl;
 import java.security.GeneralSecurityException;
 import java.security.Provider;

@@ -2,12 +2,12 @@ package dev.skein.node.monitor;
 
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import dev.skein.api.ApiException;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.metrics.Metrics;
+import dev.skein.metrics.Tally;
+import dev.skein.model.AuditLog;
 import dev.skein.model.Times;
-import dev.skein.model.monitor.AuditLog;
-import dev.skein.model.monitor.Metrics;
-import dev.skein.model.monitor.Tally;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;

@@ -1,8 +1,8 @@
 package dev.skein.node.monitor;
 
-import dev.skein.model.monitor.HeapUse;
-import dev.skein.model.monitor.Metrics;
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.jvm.HeapUse;
+import dev.skein.host.process.ProcFs;
+import dev.skein.metrics.Metrics;
 import java.nio.file.Path;
 
 /// Reports the daemon's own process from `/proc`, which spares it the classes of JMX. Stateless.

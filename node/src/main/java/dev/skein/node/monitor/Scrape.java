@@ -1,7 +1,7 @@
 package dev.skein.node.monitor;
 
-import dev.skein.model.monitor.Latency;
-import dev.skein.model.monitor.Metrics;
+import dev.skein.metrics.Latency;
+import dev.skein.metrics.Metrics;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;

@@ -1,7 +1,7 @@
 package dev.skein.node.support;
 
 import com.google.protobuf.Message;
-import dev.skein.api.NodeSupport;
+import dev.skein.api.backend.NodeSupport;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Diagnosis;

@@ -5,7 +5,7 @@ import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.manager.explain.ServiceExplanation;
+import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;

@@ -2,9 +2,9 @@ package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.skipped;
 
-import dev.skein.api.LocalNode;
-import dev.skein.api.Monitor;
-import dev.skein.api.NodeSupport;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.backend.NodeSupport;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;

@@ -4,7 +4,7 @@ import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
 
-import dev.skein.api.Monitor;
+import dev.skein.api.backend.Monitor;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.DiagnoseRequest;

@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonObject;
 import com.sun.management.HotSpotDiagnosticMXBean;
-import dev.skein.api.LocalNode;
-import dev.skein.api.Monitor;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.model.support.DaemonLog;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.log.DaemonLog;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.worker.WorkerNode;
-import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;

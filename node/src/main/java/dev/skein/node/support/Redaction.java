@@ -3,7 +3,7 @@ package dev.skein.node.support;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
-import dev.skein.model.support.Scrubber;
+import dev.skein.host.log.Scrubber;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;

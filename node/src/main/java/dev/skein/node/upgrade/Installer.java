@@ -13,6 +13,7 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_UNSPECIFIED
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.process.Priority;
 import dev.skein.model.Release;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
@@ -20,7 +21,6 @@ import dev.skein.proto.v1.PackageChunk;
 import dev.skein.proto.v1.UpgradeOrder;
 import dev.skein.proto.v1.UpgradeReport;
 import dev.skein.state.seal.DurableFile;
-import dev.skein.worker.runtime.os.Priority;
 import io.grpc.Channel;
 import io.grpc.StatusException;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.auth.Caller;
+import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.GetRootCertificateResponse;

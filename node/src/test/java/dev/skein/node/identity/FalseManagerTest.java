@@ -3,8 +3,8 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;

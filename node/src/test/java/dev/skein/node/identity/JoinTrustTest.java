@@ -2,10 +2,10 @@ package dev.skein.node.identity;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.Pem;
-import dev.skein.manager.ca.RootAuthority;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.NodeRole;
 import java.security.SecureRandom;

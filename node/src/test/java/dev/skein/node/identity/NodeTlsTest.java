@@ -3,10 +3,10 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.manager.auth.Caller;
-import dev.skein.manager.auth.CallerInterceptor;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.JoinToken;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.JoinToken;
+import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
 import io.grpc.Channel;

@@ -2,8 +2,8 @@ package dev.skein.node.identity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.auth.CallerInterceptor;
 import dev.skein.manager.rpc.RpcAcceptor;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.state.ratis.ConnectionLimiter;
 import io.grpc.Grpc;
 import io.grpc.Server;

@@ -1,8 +1,8 @@
 package dev.skein.node.identity;
 
-import dev.skein.manager.auth.NodeSubject;
-import dev.skein.manager.ca.CertificateRequest;
-import dev.skein.manager.ca.RootAuthority;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RootCa;
 import java.security.SecureRandom;

@@ -1,6 +1,6 @@
 package dev.skein.overlay.dns;
 
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.table.Overlay;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -1,10 +1,10 @@
 package dev.skein.overlay.wiring;
 
 import com.google.protobuf.ByteString;
-import dev.skein.overlay.kernel.Firewall;
-import dev.skein.overlay.kernel.NeighbourTable;
-import dev.skein.overlay.kernel.NftChains;
-import dev.skein.overlay.kernel.Router;
+import dev.skein.host.net.Firewall;
+import dev.skein.host.net.NeighbourTable;
+import dev.skein.host.net.NftChains;
+import dev.skein.host.net.Router;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.SandboxRecord;

@@ -1,8 +1,8 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.model.Networks;
-import dev.skein.overlay.kernel.Namespace;
-import dev.skein.overlay.kernel.Programs;
 import dev.skein.proto.v1.Capability;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,10 +1,10 @@
 package dev.skein.overlay.wiring;
 
-import static dev.skein.overlay.kernel.NftRule.ANY;
+import static dev.skein.host.net.NftRule.ANY;
 
-import dev.skein.overlay.kernel.NftBatch.Hook;
-import dev.skein.overlay.kernel.NftChains.Chain;
-import dev.skein.overlay.kernel.NftRule;
+import dev.skein.host.net.NftBatch.Hook;
+import dev.skein.host.net.NftChains.Chain;
+import dev.skein.host.net.NftRule;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.SandboxRecord;

@@ -1,14 +1,14 @@
 package dev.skein.overlay.wiring;
 
-import static dev.skein.overlay.kernel.NftRule.ANY;
-import static dev.skein.overlay.kernel.NftRule.UDP;
+import static dev.skein.host.net.NftRule.ANY;
+import static dev.skein.host.net.NftRule.UDP;
 
+import dev.skein.host.net.Netlink;
+import dev.skein.host.net.NftBatch.Hook;
+import dev.skein.host.net.NftChains.Chain;
+import dev.skein.host.net.NftRule;
 import dev.skein.model.Cidr;
 import dev.skein.model.NumericAddress;
-import dev.skein.overlay.kernel.Netlink;
-import dev.skein.overlay.kernel.NftBatch.Hook;
-import dev.skein.overlay.kernel.NftChains.Chain;
-import dev.skein.overlay.kernel.NftRule;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.net.InetAddress;

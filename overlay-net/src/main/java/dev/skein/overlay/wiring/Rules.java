@@ -1,6 +1,6 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashMap;

@@ -1,11 +1,11 @@
 package dev.skein.overlay.wiring;
 
 import com.google.protobuf.Message;
+import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Netlink;
+import dev.skein.host.net.NftChains;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.Upstream;
-import dev.skein.overlay.kernel.Namespace;
-import dev.skein.overlay.kernel.Netlink;
-import dev.skein.overlay.kernel.NftChains;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.SandboxRecord;

@@ -1,14 +1,14 @@
 package dev.skein.overlay.wiring;
 
-import static dev.skein.overlay.kernel.NftRule.ANY;
-import static dev.skein.overlay.kernel.NftRule.ICMP;
-import static dev.skein.overlay.kernel.NftRule.TCP;
-import static dev.skein.overlay.kernel.NftRule.UDP;
+import static dev.skein.host.net.NftRule.ANY;
+import static dev.skein.host.net.NftRule.ICMP;
+import static dev.skein.host.net.NftRule.TCP;
+import static dev.skein.host.net.NftRule.UDP;
 
+import dev.skein.host.net.NftBatch.Hook;
+import dev.skein.host.net.NftChains.Chain;
+import dev.skein.host.net.NftRule;
 import dev.skein.overlay.dns.NameServer;
-import dev.skein.overlay.kernel.NftBatch.Hook;
-import dev.skein.overlay.kernel.NftChains.Chain;
-import dev.skein.overlay.kernel.NftRule;
 import dev.skein.overlay.table.Overlay;
 import java.net.Inet4Address;
 import java.net.InetAddress;

@@ -1,9 +1,9 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.Netlink;
+import dev.skein.host.net.Router;
 import dev.skein.model.Cidr;
 import dev.skein.model.NumericAddress;
-import dev.skein.overlay.kernel.Netlink;
-import dev.skein.overlay.kernel.Router;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.util.Collection;

@@ -6,6 +6,8 @@ import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.UpgradeOrder;
+import dev.skein.worker.agent.task.TaskEffect;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

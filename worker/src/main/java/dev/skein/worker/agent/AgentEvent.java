@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.worker.agent.task.TaskEvent;
 
 /// An event that the agent's core handles.
 public sealed interface AgentEvent {

@@ -1,9 +1,10 @@
 package dev.skein.worker.agent;
 
+import dev.skein.metrics.Latency;
+import dev.skein.metrics.Metrics;
+import dev.skein.metrics.Tally;
 import dev.skein.model.TaskStates;
-import dev.skein.model.monitor.Latency;
-import dev.skein.model.monitor.Metrics;
-import dev.skein.model.monitor.Tally;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;

@@ -1,13 +1,14 @@
 package dev.skein.worker.agent;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.SetAside;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.worker.disk.CheckedFile;
-import dev.skein.worker.disk.SetAside;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -2,6 +2,7 @@ package dev.skein.worker.agent;
 
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.util.List;
 
 /// Saves an agent's state for the next agent on its node, so that a restarted daemon can go on even

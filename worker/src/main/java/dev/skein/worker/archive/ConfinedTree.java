@@ -1,8 +1,8 @@
 package dev.skein.worker.archive;
 
+import dev.skein.host.file.PinnedFile;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.PathStat;
-import dev.skein.worker.runtime.os.PinnedFile;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.skein.worker.archive;
 
-import dev.skein.worker.runtime.os.PinnedFile;
+import dev.skein.host.file.PinnedFile;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -1,6 +1,6 @@
 package dev.skein.worker.archive;
 
-import dev.skein.worker.runtime.os.PinnedFile;
+import dev.skein.host.file.PinnedFile;
 import java.io.BufferedInputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;

@@ -1,6 +1,7 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.ExecOutput;
@@ -10,7 +11,6 @@ import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.RawReader;
-import dev.skein.worker.runtime.os.Pipe;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;

@@ -3,6 +3,8 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.RunOptions.require;
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.SetAside;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.model.Times;
@@ -13,8 +15,6 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.NetworkUpdate;
-import dev.skein.worker.disk.CheckedFile;
-import dev.skein.worker.disk.SetAside;
 import dev.skein.worker.local.Calls;
 import io.grpc.Status;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.UserCommand;
-import dev.skein.worker.runtime.os.Pipe;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;

@@ -1,13 +1,13 @@
 package dev.skein.worker.engine;
 
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import dev.skein.model.Networks;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerProcesses;
 import dev.skein.proto.v1.ContainerStats;
-import dev.skein.worker.runtime.TaskUsage;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

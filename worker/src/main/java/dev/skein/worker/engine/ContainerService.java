@@ -1,6 +1,7 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.Empty;
+import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.proto.v1.ArchivePart;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.ContainerInfo;
@@ -26,7 +27,6 @@ import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.PathStat;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.TaskUsage;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.log.LogOptions;

@@ -2,9 +2,9 @@ package dev.skein.worker.engine;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSignal;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.io.IOException;
 import java.time.Duration;

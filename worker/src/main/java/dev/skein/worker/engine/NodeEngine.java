@@ -2,7 +2,7 @@ package dev.skein.worker.engine;
 
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;
-import dev.skein.worker.agent.WorkerTask;
+import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.DockerSocket;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;

@@ -1,6 +1,8 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.Signal;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mounts;
@@ -20,9 +22,7 @@ import dev.skein.proto.v1.Privileges;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.Metadata;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
 import java.net.Inet4Address;

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.process.Signal;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.cgroup.Feature;
 import java.util.List;
 
 /// The features of a runtime on this node.

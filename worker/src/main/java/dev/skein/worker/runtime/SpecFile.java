@@ -1,8 +1,10 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
-import dev.skein.worker.disk.CheckedFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;

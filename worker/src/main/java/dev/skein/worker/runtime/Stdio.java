@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime;
 
-import dev.skein.worker.runtime.os.Pipe;
+import dev.skein.host.process.Pipe;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

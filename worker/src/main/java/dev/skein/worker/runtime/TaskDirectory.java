@@ -1,9 +1,9 @@
 package dev.skein.worker.runtime;
 
-import dev.skein.worker.disk.FileTree;
-import dev.skein.worker.disk.SetAside;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.SetAside;
+import dev.skein.host.process.ProcessId;
 import dev.skein.worker.runtime.log.LogStream;
-import dev.skein.worker.runtime.os.ProcessId;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

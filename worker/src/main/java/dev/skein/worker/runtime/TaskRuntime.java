@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import java.io.IOException;

@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.Signal;
 import dev.skein.model.Defaults;
 import java.time.Duration;
 import java.util.Collections;

@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime;
 
-import dev.skein.worker.runtime.cgroup.Containment;
+import dev.skein.host.cgroup.Containment;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.time.Duration;

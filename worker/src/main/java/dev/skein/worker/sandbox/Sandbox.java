@@ -1,6 +1,6 @@
 package dev.skein.worker.sandbox;
 
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import dev.skein.worker.runtime.container.ImageService;

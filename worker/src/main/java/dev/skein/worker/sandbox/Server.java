@@ -1,6 +1,6 @@
 package dev.skein.worker.sandbox;
 
-import dev.skein.worker.runtime.os.Awaiting;
+import dev.skein.host.process.Awaiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

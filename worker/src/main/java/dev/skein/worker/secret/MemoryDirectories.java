@@ -1,6 +1,6 @@
 package dev.skein.worker.secret;
 
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.skein.worker.stats;
 
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.host.process.ProcFs;
 import java.util.List;
 import java.util.function.Function;
 import java.util.regex.Pattern;

@@ -1,13 +1,13 @@
 package dev.skein.worker.stats;
 
+import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.ingress.MeshStats;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
-import dev.skein.worker.agent.WorkerTask;
-import dev.skein.worker.runtime.TaskUsage;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;

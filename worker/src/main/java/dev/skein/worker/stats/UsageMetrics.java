@@ -1,11 +1,11 @@
 package dev.skein.worker.stats;
 
+import dev.skein.host.process.ProcFs;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStats;
-import dev.skein.model.monitor.Metrics;
+import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.MeshService;
-import dev.skein.worker.agent.WorkerTask;
-import dev.skein.worker.runtime.os.ProcFs;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.util.HashMap;
 import java.util.List;
 

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume;
 
+import dev.skein.host.file.ConfinedPaths;
+import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.Volume;
-import dev.skein.worker.disk.ConfinedPaths;
-import dev.skein.worker.disk.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

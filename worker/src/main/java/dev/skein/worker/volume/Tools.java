@@ -1,6 +1,6 @@
 package dev.skein.worker.volume;
 
-import dev.skein.worker.runtime.os.Priority;
+import dev.skein.host.process.Priority;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume;
 
-import dev.skein.worker.disk.CheckedFile;
+import dev.skein.host.file.CheckedFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,13 +1,13 @@
 package dev.skein.worker.volume;
 
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.KeyedLock;
 import dev.skein.model.Mounts;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
-import dev.skein.worker.disk.CheckedFile;
-import dev.skein.worker.disk.FileTree;
-import dev.skein.worker.runtime.os.KeyedLock;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

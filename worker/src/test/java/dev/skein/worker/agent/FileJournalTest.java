@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.worker.agent.task.TaskMachine;
+import dev.skein.worker.agent.task.TaskMachineTest;
+import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -120,7 +123,7 @@ final class FileJournalTest {
     assertThat(read().managers()).isEqualTo(MANAGERS);
 
     try (var journal = FileJournal.open(directory)) {
-      dev.skein.worker.disk.FileTree.delete(directory);
+      dev.skein.host.file.FileTree.delete(directory);
       journal.saveManagers(MANAGERS);
     }
     assertThat(read().managers()).isEqualTo(MANAGERS);

@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
-import dev.skein.manager.auth.Caller;
-import dev.skein.manager.dispatch.DispatcherService;
-import dev.skein.manager.dispatch.log.LogBroker;
-import dev.skein.manager.stats.ClusterStats;
+import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.session.DispatcherService;
+import dev.skein.manager.session.log.LogBroker;
 import dev.skein.model.Times;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.Attachment;
@@ -72,7 +72,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Managers and agents of one swarm in one process: the real services, cores and gRPC, over
 /// in-process transports and a store without Raft. Nothing but the store is shared.
-final class Lab implements AutoCloseable {
+public final class Lab implements AutoCloseable {
 
   private static final java.time.Duration PATIENCE = java.time.Duration.ofMinutes(2);
   private static final Metadata.Key<String> NODE =
@@ -453,7 +453,7 @@ final class Lab implements AutoCloseable {
   }
 
   /// Gives tasks ports that nobody listens on.
-  static final class SimulatedPorts implements TaskNetwork {
+  public static final class SimulatedPorts implements TaskNetwork {
     private final AtomicLong next = new AtomicLong(20_000);
 
     @Override

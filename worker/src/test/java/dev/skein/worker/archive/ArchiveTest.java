@@ -3,7 +3,7 @@ package dev.skein.worker.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.worker.runtime.os.PinnedFile;
+import dev.skein.host.file.PinnedFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -3,9 +3,9 @@ package dev.skein.worker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.file.CheckedFile;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HostConfig;
-import dev.skein.worker.disk.CheckedFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,5 +1,7 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.host.file.Rebinding;
+import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.runtime.ContainerOptions;
@@ -10,8 +12,6 @@ import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.RawReader;
-import dev.skein.worker.runtime.os.Pipe;
-import dev.skein.worker.runtime.os.Rebinding;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;

@@ -1,11 +1,11 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.CreateTaskRequest;
+import dev.skein.host.file.PinnedFile;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.os.PinnedFile;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;

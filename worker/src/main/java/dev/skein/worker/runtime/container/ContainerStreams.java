@@ -1,11 +1,11 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.CreateTaskRequest;
+import dev.skein.host.process.Pipe;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
-import dev.skein.worker.runtime.os.Pipe;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,8 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.ProcessRequest;
+import dev.skein.host.cgroup.Containment;
+import dev.skein.host.process.ProcessWatcher;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -9,12 +11,10 @@ import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.TaskWarnings;
-import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.Confinement;
-import dev.skein.worker.runtime.os.ProcessWatcher;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,9 +1,9 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
-import dev.skein.worker.disk.ConfinedPaths;
+import dev.skein.host.file.ConfinedPaths;
+import dev.skein.host.file.UntrustedFile;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.os.UntrustedFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.host.process.ProcFs;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Networks;
 import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.ContainerOptions.Bind;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

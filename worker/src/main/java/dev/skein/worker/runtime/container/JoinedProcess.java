@@ -1,11 +1,11 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.ProcessRequest;
+import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.cgroup.ProcessTree;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

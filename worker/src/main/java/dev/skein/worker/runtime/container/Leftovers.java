@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.worker.disk.FileTree;
+import dev.skein.host.file.FileTree;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.volume.VolumeStore;

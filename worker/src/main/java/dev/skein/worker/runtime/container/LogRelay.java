@@ -1,13 +1,13 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.process.Pipe;
+import dev.skein.host.process.Priority;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.cgroup.ProcessTree;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
-import dev.skein.worker.runtime.os.Pipe;
-import dev.skein.worker.runtime.os.Priority;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessId;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

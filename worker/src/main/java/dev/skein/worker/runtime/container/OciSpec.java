@@ -4,12 +4,12 @@ import static dev.skein.worker.runtime.oci.OciJson.array;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.Signal;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.Init;

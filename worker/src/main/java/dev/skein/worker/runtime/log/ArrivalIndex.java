@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.worker.disk.SetAside;
+import dev.skein.host.file.SetAside;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

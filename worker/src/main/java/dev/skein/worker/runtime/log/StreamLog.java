@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.worker.runtime.os.Linux;
+import dev.skein.host.libc.Linux;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

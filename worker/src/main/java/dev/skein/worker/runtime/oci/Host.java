@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.oci;
 
+import dev.skein.host.process.ProcFs;
 import dev.skein.model.ContainerSettings;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.oci;
 
-import dev.skein.worker.disk.ConfinedPaths;
+import dev.skein.host.file.ConfinedPaths;
 import dev.skein.worker.volume.FileSystemSource;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.oci;
 
 import com.google.gson.JsonObject;
+import dev.skein.host.file.ConfinedPaths;
 import dev.skein.model.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
-import dev.skein.worker.disk.ConfinedPaths;
 import dev.skein.worker.runtime.ContainerOptions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.CopyUp;

@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.process;
 
-import dev.skein.worker.disk.SetAside;
+import dev.skein.host.cgroup.Traces;
+import dev.skein.host.file.SetAside;
+import dev.skein.host.process.ProcFs;
 import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.cgroup.Traces;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,11 +1,11 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.cgroup.ProcessTree;
-import dev.skein.worker.runtime.os.Awaiting;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

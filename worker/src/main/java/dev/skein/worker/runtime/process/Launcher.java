@@ -1,11 +1,11 @@
 package dev.skein.worker.runtime.process;
 
-import dev.skein.worker.disk.FileTree;
-import dev.skein.worker.disk.SetAside;
+import dev.skein.host.cgroup.Containment;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.SetAside;
+import dev.skein.host.process.Priority;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.cgroup.Containment;
-import dev.skein.worker.runtime.os.Priority;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.dns.ResolverOptions;
-import dev.skein.overlay.kernel.Namespace;
 import dev.skein.worker.runtime.ContainerOptions.Network;
 import dev.skein.worker.runtime.TaskDirectory;
 import java.io.IOException;

@@ -1,15 +1,15 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Pipe;
+import dev.skein.host.process.Priority;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.Stdio;
 import dev.skein.worker.runtime.UserCommand;
-import dev.skein.worker.runtime.cgroup.ProcessTree;
-import dev.skein.worker.runtime.os.Pipe;
-import dev.skein.worker.runtime.os.Priority;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessStat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

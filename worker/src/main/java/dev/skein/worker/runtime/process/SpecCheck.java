@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.process;
 
-import dev.skein.worker.runtime.Feature;
-import dev.skein.worker.runtime.Limits;
+import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import java.nio.charset.Charset;

@@ -1,9 +1,9 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.process.Awaiting;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.os.Awaiting;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessId;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;

@@ -1,17 +1,17 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.cgroup.Containment;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
+import dev.skein.host.process.ProcessWatcher;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.TaskWarnings;
-import dev.skein.worker.runtime.cgroup.Containment;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.TaskLog;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessId;
-import dev.skein.worker.runtime.os.ProcessWatcher;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.InstantSource;

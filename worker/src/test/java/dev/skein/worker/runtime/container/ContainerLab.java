@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.host.process.Awaiting;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Exit;
@@ -13,7 +14,6 @@ import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogPolicy;
-import dev.skein.worker.runtime.os.Awaiting;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.PrivateContainerd;
 import dev.skein.worker.sandbox.PrivateRegistry;

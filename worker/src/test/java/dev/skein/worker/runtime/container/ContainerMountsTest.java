@@ -3,9 +3,9 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.overlay.kernel.Namespace;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Uplinks;
-import dev.skein.worker.disk.FileTree;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.volume.FileSystemSource;

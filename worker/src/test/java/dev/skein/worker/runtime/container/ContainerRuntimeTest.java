@@ -3,14 +3,14 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

@@ -3,8 +3,8 @@ package dev.skein.worker.runtime.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.cgroup.Limits;
 import dev.skein.proto.v1.DriverConfig;
-import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;

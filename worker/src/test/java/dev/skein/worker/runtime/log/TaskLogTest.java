@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.worker.runtime.os.Awaiting;
+import dev.skein.host.process.Awaiting;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -2,13 +2,13 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.worker.runtime.Feature;
-import dev.skein.worker.runtime.Signal;
-import dev.skein.worker.runtime.cgroup.Containments;
+import dev.skein.host.cgroup.Containments;
+import dev.skein.host.cgroup.Feature;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogPolicy;
-import dev.skein.worker.runtime.os.ProcFs;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;

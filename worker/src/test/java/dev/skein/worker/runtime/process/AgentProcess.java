@@ -2,8 +2,8 @@ package dev.skein.worker.runtime.process;
 
 import com.google.gson.Gson;
 import com.google.protobuf.Message;
+import dev.skein.host.process.OomScore;
 import dev.skein.model.Defaults;
-import dev.skein.overlay.kernel.OomScore;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogPolicy;
 import java.io.IOException;

@@ -2,9 +2,9 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.worker.disk.CheckedFile;
-import dev.skein.worker.disk.FileTree;
-import dev.skein.worker.runtime.Signal;
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;

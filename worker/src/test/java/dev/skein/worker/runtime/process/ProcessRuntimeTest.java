@@ -2,19 +2,19 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessId;
+import dev.skein.host.process.Signal;
+import dev.skein.host.process.Signals;
 import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Feature;
-import dev.skein.worker.runtime.Limits;
 import dev.skein.worker.runtime.Metadata;
 import dev.skein.worker.runtime.RunningTask;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogStream;
-import dev.skein.worker.runtime.os.ProcFs;
-import dev.skein.worker.runtime.os.ProcessId;
-import dev.skein.worker.runtime.os.Signals;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.Duration;

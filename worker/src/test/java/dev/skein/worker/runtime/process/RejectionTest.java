@@ -3,9 +3,9 @@ package dev.skein.worker.runtime.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.worker.runtime.Limits;
+import dev.skein.host.cgroup.Limits;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.Signal;
 import dev.skein.worker.runtime.TaskSpec;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;

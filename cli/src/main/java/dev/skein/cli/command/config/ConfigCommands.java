@@ -1,0 +1,277 @@
+package dev.skein.cli.command.config;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.service.FileFlags;
+import dev.skein.cli.command.service.ServiceFlags;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.progress.ServiceProgress;
+import dev.skein.cli.value.KeyValue;
+import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Locale;
+
+/// `skein secret …` and `skein config …`
+public enum ConfigCommands {
+  SECRETS("secret", "site.key", Naming.SECRETS, 500 << 10),
+  CONFIGS("config", "nginx.conf", Naming.CONFIGS, 1_000 << 10);
+
+  private final String noun;
+  private final String example;
+  private final Naming naming;
+
+  /// The daemon refuses data of this size or more, so reading can stop here.
+  private final int bytesLimit;
+
+  ConfigCommands(String noun, String example, Naming naming, int bytesLimit) {
+    this.noun = noun;
+    this.example = example;
+    this.naming = naming;
+    this.bytesLimit = bytesLimit;
+  }
+
+  private String worded(String help) {
+    return help.replace("{noun}", noun)
+        .replace("{NOUN}", noun.toUpperCase(Locale.ROOT))
+        .replace("{name}", example);
+  }
+
+  private String path() {
+    return "/" + noun + "s";
+  }
+
+  public Group group() {
+    return new Group(
+        worded("Manage {noun}s: small files that the swarm gives to tasks"),
+        List.of(
+            new Entry("create", worded("Create a {noun} from a file"), this::create),
+            new Entry(
+                "update", worded("Replace a {noun}'s data and update its services"), this::update),
+            new Entry("ls", List.of("list"), worded("List the {noun}s"), this::ls),
+            new Entry("inspect", worded("Show everything about {noun}s"), this::inspect),
+            new Entry("rm", List.of("remove"), worded("Remove {noun}s"), this::rm)));
+  }
+
+  private Leaf create() {
+    return Leaf.of(
+            worded("[OPTIONS] {NOUN} FILE|-"),
+            worded("Create a {noun} from a file or standard input."))
+        .flags(
+            Flag.list("label", 'l', "list", worded("Label of the {noun} (KEY=VALUE)"))
+                .reading(KeyValue::parse),
+            Flag.choice("template-driver", "Expand the data as a template for each task", "golang"))
+        .arguments(2, 2)
+        .examples(
+            worded("skein {noun} create {name} ./{name}"),
+            worded("date | skein {noun} create now -"))
+        .does(
+            (context, arguments) -> {
+              JsonObject spec = new JsonObject();
+              spec.addProperty("Name", arguments.argument(0));
+              JsonObject labels = Json.make(spec, "Labels");
+              for (KeyValue label : arguments.all("label", KeyValue.class)) {
+                labels.addProperty(label.key(), label.value());
+              }
+              spec.addProperty("Data", read(arguments.argument(1)));
+              if (arguments.has("template-driver")) {
+                Json.make(spec, "Templating")
+                    .addProperty("Name", arguments.text("template-driver"));
+              }
+              try (EngineClient client = context.client()) {
+                context.println(Json.text(client.post(path() + "/create", spec), "ID"));
+              }
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  /// The file's content in base64.
+  private String read(String file) throws IOException {
+    byte[] data =
+        file.equals("-")
+            ? System.in.readNBytes(bytesLimit)
+            : TextFile.firstBytes(Path.of(file), bytesLimit);
+    if (data.length == bytesLimit) {
+      throw new FailureException(noun + " data must be less than " + bytesLimit + " bytes");
+    }
+    return Base64.getEncoder().encodeToString(data);
+  }
+
+  private Leaf update() {
+    return Leaf.of(
+            worded("[OPTIONS] {NOUN} FILE|-"),
+            worded(
+                "Make a new version of a {noun}, and wait until its services have replaced their"
+                    + " tasks. A service's rollback gets the former version."))
+        .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
+        .arguments(2, 2)
+        .naming(naming)
+        .examples(worded("skein {noun} update {name} ./{name}"))
+        .does(this::runUpdate);
+  }
+
+  private int runUpdate(CommandContext context, Arguments arguments) throws IOException {
+    String data = read(arguments.argument(1));
+    if (data.isEmpty()) {
+      throw new FailureException("the new data is empty: nothing was changed");
+    }
+    try (EngineClient client = context.client()) {
+      List<JsonObject> users = users(client, arguments.argument(0));
+      JsonObject before = client.change(() -> replace(client, arguments.argument(0), data));
+      String id =
+          Json.text(
+              client.object(Query.of(path(), Json.text(before, "Spec.Name")).toString()), "ID");
+      context.println(id);
+      context.out().flush();
+      return arguments.is("detach") || id.equals(Json.text(before, "ID"))
+          ? ExitCode.SUCCESS
+          : followUsers(context, client, users, arguments.is("quiet"));
+    }
+  }
+
+  /// @return the version that was replaced
+  private JsonObject replace(EngineClient client, String name, String data) throws IOException {
+    JsonObject read = client.object(Query.of(path(), name).toString());
+    JsonObject spec = Json.object(read, "Spec");
+    spec.addProperty("Data", data);
+    client.post(
+        Query.of(path(), name)
+            .path("/update")
+            .with("version", Json.number(read, "Version.Index", 0))
+            .toString(),
+        spec);
+    return read;
+  }
+
+  private static int followUsers(
+      CommandContext context, EngineClient client, List<JsonObject> users, boolean quiet)
+      throws IOException {
+    int worst = ExitCode.SUCCESS;
+    for (JsonObject service : users) {
+      if (!quiet) {
+        context.println(Json.text(service, "Spec.Name"));
+      }
+      worst = Math.max(worst, ServiceProgress.follow(context, client, service, quiet, false));
+    }
+    return worst;
+  }
+
+  /// The services that a new version updates; jobs don't run again.
+  private List<JsonObject> users(EngineClient client, String ref) throws IOException {
+    String name = Json.text(client.object(Query.of(path(), ref).toString()), "Spec.Name");
+    List<JsonObject> users = new ArrayList<>();
+    client.each(
+        "/services",
+        service -> {
+          if (Json.at(service, "JobStatus") == null
+              && FileFlags.uses(Json.object(service, "Spec"), noun, name)) {
+            users.add(service.getAsJsonObject());
+          }
+        });
+    return users;
+  }
+
+  private Leaf ls() {
+    return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
+        .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
+        .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
+        .readOnly()
+        .does(
+            (context, arguments) -> {
+              Listing listing =
+                  new Listing("{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}", "ID")
+                      .fields("ID", "Name")
+                      .field("CreatedAt", "CREATED")
+                      .field("UpdatedAt", "UPDATED")
+                      .fields("Labels");
+              try (EngineClient client = context.client()) {
+                client.each(
+                    Query.of(path()).filters(Filters.of(arguments)).toString(),
+                    config -> listing.add(row(config, context.now())));
+              }
+              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  private static JsonObject row(JsonElement config, Instant now) {
+    JsonObject row = new JsonObject();
+    row.addProperty("ID", Json.text(config, "ID"));
+    row.addProperty("Name", Json.text(config, "Spec.Name"));
+    row.addProperty("CreatedAt", ago(config, "CreatedAt", now));
+    row.addProperty("UpdatedAt", ago(config, "UpdatedAt", now));
+    StringBuilder labels = new StringBuilder();
+    for (var label : Json.object(config, "Spec.Labels").entrySet()) {
+      labels.append(labels.isEmpty() ? "" : ",").append(label.getKey());
+      labels.append('=').append(label.getValue().getAsString());
+    }
+    row.addProperty("Labels", labels.toString());
+    return row;
+  }
+
+  private static String ago(JsonElement config, String field, Instant now) {
+    Instant at = Human.instant(Json.text(config, field));
+    return at == null ? "" : Human.ago(at, now);
+  }
+
+  private Leaf inspect() {
+    return Leaf.of(
+            worded("[OPTIONS] {NOUN} [{NOUN}...]"),
+            worded("Show everything about {noun}s, as JSON."))
+        .flags(Inspection.FORMAT, Inspection.PRETTY)
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(naming)
+        .examples(worded("skein {noun} inspect --pretty {name}"))
+        .readOnly()
+        .calls(Inspection.of(noun, path(), this::pretty));
+  }
+
+  private String pretty(JsonObject config) {
+    PrettyFields sheet = new PrettyFields();
+    sheet.line("ID", Json.text(config, "ID"));
+    sheet.line("Name", Json.text(config, "Spec.Name"));
+    sheet.map("Labels", Json.object(config, "Spec.Labels"));
+    sheet.line("Created at", Json.text(config, "CreatedAt"));
+    sheet.line("Updated at", Json.text(config, "UpdatedAt"));
+    sheet.lineIf("Template driver", Json.text(config, "Spec.Templating.Name"));
+    if (this == SECRETS) {
+      return sheet.toString();
+    }
+    sheet.heading("Data");
+    byte[] data = Base64.getDecoder().decode(Json.text(config, "Spec.Data"));
+    return sheet
+        + UserText.lines(new String(data, StandardCharsets.UTF_8).replace("\r\n", "\n"))
+        + "\n";
+  }
+
+  private Leaf rm() {
+    return Leaf.of(worded("{NOUN} [{NOUN}...]"), worded("Remove {noun}s."))
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(naming)
+        .examples(worded("skein {noun} rm {name}"))
+        .calls(ForEachArgument.removing(path()));
+  }
+}

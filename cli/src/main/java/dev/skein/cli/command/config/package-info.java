@@ -1,0 +1,5 @@
+/// `skein config` and `skein secret`.
+@NullMarked
+package dev.skein.cli.command.config;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,93 @@
+package dev.skein.cli.command.doctor;
+
+import com.google.gson.JsonArray;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.UnknownOutcomeException;
+import dev.skein.cli.client.UnreachableException;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import java.io.IOException;
+
+/// `skein doctor`
+public final class DoctorCommand {
+  static final String COLUMNS = "{{.Node}}\t{{.Check}}\t{{.Result}}\t{{.Detail}}";
+
+  private DoctorCommand() {}
+
+  public static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "Check this node, or all nodes from a manager, and say what to do: quorum, ports,"
+                + " clocks, disks, kernel, containerd, certificates, versions and backups. It needs"
+                + " no quorum. It prints the problems, or with --format every check. The exit code"
+                + " is 1 if a check fails, 125 if the daemon does not answer.")
+        .flags(
+            Flag.bool("overlay", "Also run a temporary network, to test UDP between all nodes"),
+            Flag.bool("strict", "Exit with 1 on warnings too"),
+            Flag.string(
+                "format",
+                "string",
+                "Print every check: 'table', 'json', or a template of .Node, .Check, .Result and"
+                    + " .Detail"))
+        .examples(
+            "skein doctor",
+            "skein doctor --overlay --format table",
+            "skein doctor --strict --format json")
+        .calls(DoctorCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    Findings findings = new Findings();
+    String format = arguments.text("format");
+    // A wrong template fails before the checks take their time.
+    findings.render(COLUMNS, format);
+    int code;
+    try {
+      AbsentDaemon.ruleOut(context);
+      if (!arguments.is("overlay") || !withOverlay(context, client, findings)) {
+        findings.add(ask(client));
+      }
+      boolean failed =
+          findings.count(Findings.FAILED) > 0
+              || (arguments.is("strict") && findings.count(Findings.WARNING) > 0);
+      code = failed ? ExitCode.FAILURE : ExitCode.SUCCESS;
+    } catch (UnreachableException e) {
+      new AbsentDaemon(context).examine(e, findings);
+      code = ExitCode.UNREACHABLE;
+    }
+    context.out().print(format == null ? findings.summary() : findings.render(COLUMNS, format));
+    return code;
+  }
+
+  /// @return false if there is no temporary network, as on a worker or without a quorum
+  private static boolean withOverlay(CommandContext context, EngineClient client, Findings findings)
+      throws IOException {
+    try {
+      new NetworkDoctor(context, client, findings).tryAllPairs();
+      return true;
+    } catch (ApiException | UnknownOutcomeException e) {
+      findings.add(
+          "(cluster)", "a temporary network", Findings.FAILED, String.valueOf(e.getMessage()));
+      return false;
+    }
+  }
+
+  /// The daemon's findings.
+  static JsonArray ask(EngineClient client) throws IOException {
+    return Json.array(
+        client
+            .find("/skein/v1/doctor")
+            .orElseThrow(
+                () ->
+                    new FailureException(
+                        "The daemon is too old for this command: upgrade or restart it.")),
+        "Findings");
+  }
+}

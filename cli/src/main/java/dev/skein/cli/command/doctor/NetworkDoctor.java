@@ -1,0 +1,170 @@
+package dev.skein.cli.command.doctor;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.client.TrialNetwork;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.Networks;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// `skein network doctor`
+public final class NetworkDoctor {
+  private static final long PATIENCE_NANOS = 30_000_000_000L;
+  private static final long PAUSE_NANOS = 200_000_000;
+  private static final String RUNNING = "running";
+
+  private final CommandContext context;
+  private final EngineClient client;
+  private final long deadline;
+  private final Findings found;
+
+  NetworkDoctor(CommandContext context, EngineClient client, Findings found) {
+    this.found = found;
+    this.context = context;
+    this.client = client;
+    deadline = context.nanoTime() + PATIENCE_NANOS;
+  }
+
+  public static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "Test overlay networks from this node to the others, and tell what is missing. A"
+                + " manager runs a temporary network on all nodes; a worker tests the networks of"
+                + " its tasks.")
+        .flags(
+            Flag.list(
+                "opt", "list", "An option of the temporary network, as for \"network create\""),
+            Filters.FORMAT.byDefault("table"))
+        .examples("skein network doctor", "skein network doctor --opt encrypted")
+        .calls(
+            (context, arguments, client) ->
+                new NetworkDoctor(context, client, new Findings()).run(arguments));
+  }
+
+  private int run(Arguments arguments) throws IOException {
+    JsonObject options = new JsonObject();
+    for (String option : arguments.texts("opt")) {
+      String[] parts = option.split("=", 2);
+      options.addProperty(parts[0], parts.length == 2 ? parts[1] : "");
+    }
+    JsonObject swarm = Json.object(client.object("/info"), "Swarm");
+    if (Json.flag(swarm, "ControlAvailable")) {
+      tryNetwork(options, Json.text(swarm, "NodeID"));
+    } else {
+      JsonArray findings = TrialNetwork.findings(client);
+      found.add(findings);
+      if (findings.size() == 1 || !options.isEmpty()) {
+        fail("a temporary network", "only a manager can test with one: run this there");
+      }
+    }
+    context
+        .out()
+        .print(found.render("{{.Check}}\t{{.Result}}\t{{.Detail}}", arguments.text("format")));
+    return found.count(Findings.FAILED) > 0 ? ExitCode.FAILURE : ExitCode.SUCCESS;
+  }
+
+  /// Adds the findings of `skein doctor`, made while a temporary network spans all nodes.
+  void tryAllPairs() throws IOException {
+    // Fails without a leader, before anything is left to remove.
+    client.object("/swarm");
+    tryNetwork(new JsonObject(), null);
+  }
+
+  /// @param self the node to test from; null for every node
+  private void tryNetwork(JsonObject options, @Nullable String self) throws IOException {
+    TrialNetwork trial = new TrialNetwork("doctor-" + Long.toString(deadline & 0xffffffffL, 36));
+    context.interrupts().arm();
+    try {
+      trial.create(client, options);
+      examine(trial, self);
+    } finally {
+      trial.remove(client);
+    }
+  }
+
+  private void examine(TrialNetwork trial, @Nullable String self) throws IOException {
+    List<JsonElement> nodes = client.list("/nodes").asList();
+    long able = nodes.stream().filter(node -> obstacle(node).isEmpty()).count();
+    Map<String, String> states;
+    do {
+      states = states(trial);
+    } while (running(states) < able && mayWait());
+    long senders = self == null ? running(states) : RUNNING.equals(states.get(self)) ? 1 : 0;
+    long ways = senders * (running(states) - 1);
+    JsonArray findings;
+    do {
+      findings = self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client);
+    } while (trial.own(findings).size() < ways && mayWait());
+    found.add(findings);
+    if (trial.own(findings).size() < ways) {
+      fail("other nodes", "not all were tested: a node did not hear of their tasks in time");
+    }
+    for (JsonElement node : nodes) {
+      String state = states.getOrDefault(Json.text(node, "ID"), "missing");
+      if (!state.equals(RUNNING)) {
+        fail(
+            "node " + Json.text(node, "Description.Hostname"),
+            "not tested: " + obstacle(node).orElse("its task is " + state));
+      }
+    }
+  }
+
+  private boolean mayWait() {
+    return context.nanoTime() - deadline < 0 && !context.interrupts().await(PAUSE_NANOS);
+  }
+
+  /// By node id: that a task runs there, or else the most telling state with its error.
+  private Map<String, String> states(TrialNetwork trial) throws IOException {
+    Map<String, String> states = new HashMap<>();
+    client.each(
+        Query.of("/tasks").with("filters", "{\"service\":[\"" + trial.name() + "\"]}").toString(),
+        task -> {
+          String error = Json.text(task, "Status.Err");
+          String state = Json.text(task, "Status.State") + (error.isEmpty() ? "" : ": " + error);
+          boolean tells = state.equals(RUNNING) || !error.isEmpty();
+          states.merge(
+              Json.text(task, "NodeID"),
+              state,
+              (before, now) -> tells && !before.equals(RUNNING) ? now : before);
+        });
+    return states;
+  }
+
+  private static long running(Map<String, String> states) {
+    return states.values().stream().filter(RUNNING::equals).count();
+  }
+
+  /// Why a node takes no task of the trial.
+  private static Optional<String> obstacle(JsonElement node) {
+    String state = Json.text(node, "Status.State") + ", " + Json.text(node, "Spec.Availability");
+    if (!state.equals("ready, active")) {
+      return Optional.of("its state is " + state);
+    }
+    for (JsonElement capability : Json.array(node, "Description.Capabilities")) {
+      if (Json.text(capability, "Name").equals(Networks.OVERLAY_CAPABILITY)) {
+        return Json.flag(capability, "Available")
+            ? Optional.empty()
+            : Optional.of(Json.text(capability, "Reason"));
+      }
+    }
+    return Optional.of("its daemon is too old");
+  }
+
+  private void fail(String check, String detail) {
+    found.add("(cluster)", check, Findings.FAILED, detail);
+  }
+}

@@ -1,0 +1,251 @@
+package dev.skein.cli.command.image;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.LoginStore;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.ImageName;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/// `skein image …`
+public final class ImageCommands {
+  private static final String NONE = "<none>";
+
+  /// Removing large images from a slow disk takes minutes.
+  private static final int REMOVAL_SECONDS = 900;
+
+  private ImageCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Manage the images of this node",
+        List.of(
+            new Entry("ls", List.of("list"), "List the images", ImageCommands::ls),
+            new Entry("pull", "Download an image from a registry", ImageCommands::pull),
+            new Entry("inspect", "Show everything about images", ImageCommands::inspect),
+            new Entry("rm", List.of("remove"), "Remove images", ImageCommands::rm),
+            new Entry("prune", "Remove unused images", ImageCommands::prune)));
+  }
+
+  private static Leaf ls() {
+    return Leaf.of("[OPTIONS] [REPOSITORY[:TAG]]", "List the images of this node.")
+        .flags(
+            Flag.bool("digests", "Show digests"),
+            Filters.FILTER,
+            Filters.FORMAT.byDefault("table"),
+            Filters.NO_TRUNC,
+            Filters.QUIET)
+        .arguments(0, 1)
+        .naming(Naming.IMAGES)
+        .examples("skein image ls", "skein image ls --filter dangling=true -q")
+        .readOnly()
+        .calls(ImageCommands::list);
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    Listing listing =
+        new Listing(
+                "{{.Repository}}\t{{.Tag}}\t"
+                    + (arguments.is("digests") ? "{{.Digest}}\t" : "")
+                    + "{{.ID}}\t{{.CreatedSince}}\t{{.Size}}",
+                "ID")
+            .fields("Repository", "Tag", "Digest")
+            .field("ID", "IMAGE ID")
+            .field("CreatedSince", "CREATED")
+            .field("CreatedAt", "CREATED AT")
+            .fields("Size", "Containers");
+    Map<String, List<String>> filters = Filters.of(arguments);
+    arguments
+        .positional()
+        .forEach(name -> filters.computeIfAbsent("reference", _ -> new ArrayList<>()).add(name));
+    for (JsonElement image : client.list(Query.of("/images/json").filters(filters).toString())) {
+      JsonArray tags = Json.array(image, "RepoTags");
+      for (JsonElement name : tags.isEmpty() ? Json.array(image, "RepoDigests") : tags) {
+        listing.add(row(image, name.getAsString(), arguments.is("no-trunc"), context.now()));
+      }
+    }
+    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+    return ExitCode.SUCCESS;
+  }
+
+  private static JsonObject row(JsonElement image, String name, boolean full, Instant now) {
+    int digest = name.indexOf('@');
+    int tag = name.lastIndexOf(':');
+    String id = Json.text(image, "Id");
+    Instant created = Instant.ofEpochSecond(Json.number(image, "Created", 0));
+    JsonObject row = new JsonObject();
+    row.addProperty("Repository", name.substring(0, digest < 0 ? tag : digest));
+    row.addProperty("Tag", digest < 0 ? name.substring(tag + 1) : NONE);
+    row.addProperty("Digest", id);
+    row.addProperty("ID", full ? id : Human.shortId(id.substring(id.indexOf(':') + 1)));
+    row.addProperty("CreatedSince", Human.ago(created, now));
+    row.addProperty("CreatedAt", created.toString());
+    row.addProperty("Size", Human.bytes(Json.number(image, "Size", 0)));
+    row.addProperty("Containers", Json.text(image, "Containers"));
+    return row;
+  }
+
+  private static Leaf pull() {
+    return Leaf.of(
+            "[OPTIONS] NAME[:TAG|@DIGEST]",
+            "Download an image to this node, with your login for its registry.")
+        .flags(Flag.bool("quiet", 'q', "Print only the image's name"))
+        .arguments(1, 1)
+        .naming(Naming.IMAGES)
+        .examples("skein image pull nginx:1.28")
+        .does(ImageCommands::download);
+  }
+
+  private static int download(CommandContext context, Arguments arguments) throws IOException {
+    if (!ImageName.isValid(arguments.argument(0))) {
+      throw new UsageException("\"" + arguments.argument(0) + "\" is not a valid repository/tag");
+    }
+    ImageName name = ImageName.parse(arguments.argument(0));
+    try (EngineClient client = context.client()) {
+      client.useRegistryAuth(new LoginStore(context.environment()).get(name.host()));
+      var answer =
+          client.stream(
+              "POST", Query.of("/images/create").with("fromImage", name.toString()).toString());
+      var lines = new Json.Sequence(new InputStreamReader(answer.body(), StandardCharsets.UTF_8));
+      for (JsonElement line = lines.next(); line != null; line = lines.next()) {
+        if (Json.at(line, "error") != null) {
+          throw new FailureException(Json.text(line, "error"));
+        }
+        if (!arguments.is("quiet")) {
+          context.println(Json.text(line, "status"));
+          context.out().flush();
+        }
+      }
+    } catch (Json.SyntaxException e) {
+      throw new IOException("the daemon's answer broke off", e);
+    }
+    context.println(name.toString());
+    return ExitCode.SUCCESS;
+  }
+
+  private static Leaf inspect() {
+    return Leaf.of("[OPTIONS] IMAGE [IMAGE...]", "Show everything about images, as JSON.")
+        .flags(Inspection.FORMAT, Inspection.PRETTY)
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(Naming.IMAGES)
+        .examples("skein image inspect --format '{{json .Config.Env}}' nginx:1.28")
+        .readOnly()
+        .calls(
+            (context, arguments, client) ->
+                Inspection.run(
+                    context,
+                    arguments,
+                    "image",
+                    name -> client.object(Query.of("/images", name).path("/json").toString()),
+                    ImageCommands::pretty));
+  }
+
+  private static String pretty(JsonObject image) {
+    PrettyFields sheet = new PrettyFields();
+    sheet.line("ID", Json.text(image, "Id"));
+    sheet.lineIf("Tags", words(image, "RepoTags"));
+    sheet.line("Created at", Json.text(image, "Created"));
+    sheet.line("Platform", Json.text(image, "Os") + "/" + Json.text(image, "Architecture"));
+    sheet.line("Size", Human.bytes(Json.number(image, "Size", 0)));
+    sheet.lineIf("Entrypoint", words(image, "Config.Entrypoint"));
+    sheet.lineIf("Command", words(image, "Config.Cmd"));
+    sheet.lineIf("User", Json.text(image, "Config.User"));
+    sheet.lineIf("Ports", String.join(" ", Json.object(image, "Config.ExposedPorts").keySet()));
+    sheet.map("Labels", Json.object(image, "Config.Labels"));
+    return sheet.toString();
+  }
+
+  private static String words(JsonObject image, String path) {
+    return String.join(
+        " ", Json.array(image, path).asList().stream().map(JsonElement::getAsString).toList());
+  }
+
+  private static Leaf rm() {
+    return Leaf.of(
+            "[OPTIONS] IMAGE [IMAGE...]", "Remove images that no container uses from this node.")
+        .flags(Flag.bool("force", 'f', "Also if a service names it, or it has several tags"))
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(Naming.IMAGES)
+        .examples("skein image rm nginx:1.27")
+        .does(
+            (context, arguments) -> {
+              String force = Boolean.toString(arguments.is("force"));
+              try (EngineClient client = context.client(REMOVAL_SECONDS)) {
+                return ForEachArgument.run(
+                    context,
+                    arguments.positional(),
+                    name ->
+                        printSteps(
+                            context,
+                            client
+                                .delete(Query.of("/images", name).with("force", force).toString())
+                                .getAsJsonArray()));
+              }
+            });
+  }
+
+  private static void printSteps(CommandContext context, JsonArray steps) {
+    for (JsonElement step : steps) {
+      step.getAsJsonObject()
+          .asMap()
+          .forEach((what, name) -> context.println(what + ": " + name.getAsString()));
+    }
+  }
+
+  private static Leaf prune() {
+    return Leaf.of(
+            "[OPTIONS]", "Remove images without a tag that no container uses and no service names.")
+        .flags(
+            Flag.bool("all", 'a', "Also those with a tag"),
+            Filters.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
+            Confirmation.FORCE)
+        .examples("skein image prune --all --filter until=720h")
+        .does(ImageCommands::removeUnused);
+  }
+
+  private static int removeUnused(CommandContext context, Arguments arguments) throws IOException {
+    boolean all = arguments.is("all");
+    if (Confirmation.ask(
+        context,
+        arguments,
+        "This will remove all unused images" + (all ? "." : " without a tag."))) {
+      Map<String, List<String>> filters = Filters.of(arguments);
+      filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
+      try (EngineClient client = context.client(REMOVAL_SECONDS)) {
+        JsonElement removed =
+            client.post(Query.of("/images/prune").filters(filters).toString(), null);
+        printSteps(context, Json.array(removed, "ImagesDeleted"));
+        context.println(
+            "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+}

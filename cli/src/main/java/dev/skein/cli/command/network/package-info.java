@@ -1,0 +1,5 @@
+/// `skein network`.
+@NullMarked
+package dev.skein.cli.command.network;
+
+import org.jspecify.annotations.NullMarked;

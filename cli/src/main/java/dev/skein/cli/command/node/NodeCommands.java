@@ -1,0 +1,160 @@
+package dev.skein.cli.command.node;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.swarm.SwarmCommands;
+import dev.skein.cli.command.task.NodeLookup;
+import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.command.task.TaskListing;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.value.KeyValue;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein node …`
+public final class NodeCommands {
+  private NodeCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Manage the nodes of a swarm",
+        List.of(
+            new Entry("ls", List.of("list"), "List the nodes", NodeListing::leaf),
+            new Entry("inspect", "Show everything about nodes", NodeInspection::leaf),
+            new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
+            new Entry("top", "Show what nodes and their tasks use", Stats::node),
+            new Entry("promote", "Make nodes managers", NodeRoles::promote),
+            new Entry("demote", "Make managers workers", NodeRoles::demote),
+            new Entry("lead", "Make a manager the leader", NodeCommands::lead),
+            new Entry("update", "Change a node", NodeCommands::update),
+            new Entry("rm", List.of("remove"), "Remove nodes from the swarm", NodeCommands::rm)));
+  }
+
+  static Leaf ps() {
+    return Leaf.of(
+            "[OPTIONS] [NODE...]",
+            "List the tasks on nodes; without a name, on the node that answers.")
+        .flags(TaskListing.FLAGS)
+        .arguments(0, Integer.MAX_VALUE)
+        .naming(Naming.NODES)
+        .examples("skein node ps", "skein node ps --filter desired-state=running node-2")
+        .readOnly()
+        .does(
+            (context, arguments) -> {
+              List<String> nodes =
+                  arguments.positional().isEmpty() ? List.of("self") : arguments.positional();
+              try (EngineClient client = context.client()) {
+                TaskListing listing = new TaskListing(context, client, arguments);
+                for (String node : nodes) {
+                  listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
+                }
+                listing.print();
+              }
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  static Leaf lead() {
+    return Leaf.of(
+            "NODE",
+            "Hand leadership over to a manager, for example before the leader's machine is"
+                + " restarted: no write has to wait for an election.")
+        .arguments(1, 1)
+        .naming(Naming.NODES)
+        .examples("skein node lead node-2")
+        .calls(
+            (context, arguments, client) -> {
+              String name = arguments.argument(0);
+              client.post(
+                  Query.of("/skein/v1/nodes", NodeLookup.id(client, name)).path("/lead").toString(),
+                  null);
+              context.println("Node " + name + " leads the swarm.");
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  static JsonElement post(EngineClient client, JsonObject node, JsonObject spec)
+      throws IOException {
+    return client.post(
+        Query.of("/nodes", Json.text(node, "ID"))
+            .path("/update")
+            .with("version", Json.number(node, "Version.Index", 0))
+            .toString(),
+        spec);
+  }
+
+  static Leaf update() {
+    return Leaf.of("[OPTIONS] NODE", "Change a node.")
+        .flags(
+            Flag.choice("availability", "Availability of the node", "active", "pause", "drain"),
+            Flag.duration(
+                    "drain-deadline",
+                    "How long a drain spares services that would lose too many tasks at once; 0s"
+                        + " moves all tasks at once")
+                .byDefault("10m"),
+            Flag.choice("role", "Role of the node", "worker", "manager"),
+            Flag.list("label-add", "list", "Add or change a label (KEY=VALUE)")
+                .reading(KeyValue::parse),
+            Flag.list("label-rm", "list", "Remove a label by its key"),
+            SwarmCommands.EPHEMERAL,
+            SwarmCommands.EPHEMERAL_AFTER)
+        .arguments(1, 1)
+        .naming(Naming.NODES)
+        .examples(
+            "skein node update --availability drain --drain-deadline 5m node-2",
+            "skein node update --label-add disk=ssd --label-rm old node-2")
+        .calls(NodeCommands::runUpdate);
+  }
+
+  private static int runUpdate(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    String name = arguments.argument(0);
+    client.change(
+        () -> {
+          JsonObject node = NodeLookup.get(client, name);
+          JsonObject spec = Json.make(node, "Spec");
+          edit(spec, arguments);
+          context.warnOf(post(client, node, spec));
+          return node;
+        });
+    context.println(name);
+    return ExitCode.SUCCESS;
+  }
+
+  private static void edit(JsonObject spec, Arguments arguments) throws FailureException {
+    arguments.copy("availability", spec, "Availability");
+    arguments.copy("drain-deadline", spec, "DrainDeadline");
+    arguments.copy("role", spec, "Role");
+    SwarmCommands.addEphemeral(spec, arguments);
+    JsonObject labels = Json.make(spec, "Labels");
+    for (String key : arguments.texts("label-rm")) {
+      if (labels.remove(key) == null) {
+        throw new FailureException("key " + key + " doesn't exist in node's labels");
+      }
+    }
+    for (KeyValue label : arguments.all("label-add", KeyValue.class)) {
+      labels.addProperty(label.key(), label.value());
+    }
+  }
+
+  static Leaf rm() {
+    return Leaf.of("[OPTIONS] NODE [NODE...]", "Remove nodes from the swarm.")
+        .flags(Flag.bool("force", 'f', "Remove a node although it is not down"))
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(Naming.NODES)
+        .examples("skein node rm node-3", "skein node rm --force node-3")
+        .calls(ForEachArgument.removing("/nodes"));
+  }
+}

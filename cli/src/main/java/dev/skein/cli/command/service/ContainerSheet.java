@@ -1,0 +1,61 @@
+package dev.skein.cli.command.service;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.PrettyFields;
+import java.util.List;
+
+/// The settings of [ContainerFlags] in `service inspect --pretty`.
+final class ContainerSheet {
+
+  private ContainerSheet() {}
+
+  /// Continues the section `ContainerSpec`.
+  static void show(JsonObject template, PrettyFields sheet) {
+    JsonObject container = Json.object(template, "ContainerSpec");
+    for (String field :
+        List.of("Hostname", "Init", "TTY", "OpenStdin", "ReadOnly", "OomScoreAdj")) {
+      sheet.innerIf(field, Json.text(container, field));
+    }
+    sheet.innerIf("NoNewPrivileges", Json.text(container, "Privileges.NoNewPrivileges"));
+    sheet.innerIf("Seccomp", Json.text(container, "Privileges.Seccomp.Mode"));
+    sheet.innerIf("AppArmor", Json.text(container, "Privileges.AppArmor.Mode"));
+    for (String field :
+        List.of(
+            "Groups",
+            "CapabilityAdd",
+            "CapabilityDrop",
+            "Hosts",
+            "DNSConfig.Nameservers",
+            "DNSConfig.Search",
+            "DNSConfig.Options")) {
+      List<String> values =
+          Json.array(container, field).asList().stream().map(JsonElement::getAsString).toList();
+      sheet.innerIf(field.replace("Config.", " "), String.join(", ", values));
+    }
+    for (JsonElement limit : Json.array(container, "Ulimits")) {
+      sheet.inner(
+          "Ulimit",
+          Json.text(limit, "Name")
+              + "="
+              + Json.number(limit, "Soft", 0)
+              + ":"
+              + Json.number(limit, "Hard", 0));
+    }
+    Json.array(container, "Devices")
+        .forEach(device -> sheet.inner("Device", Json.text(device, "PathOnHost")));
+    for (JsonElement mount : Json.array(container, "Mounts")) {
+      String source = (Json.text(mount, "Type") + " " + Json.text(mount, "Source")).strip();
+      sheet.inner(
+          "Mount",
+          source
+              + " at "
+              + Json.text(mount, "Target")
+              + (Json.flag(mount, "ReadOnly") ? ", read-only" : ""));
+    }
+    sheet.innerIf("Log Driver", Json.text(template, "LogDriver.Name"));
+    sheet.map("Log Options", Json.object(template, "LogDriver.Options"));
+    sheet.map("Sysctls", Json.object(container, "Sysctls"));
+  }
+}

@@ -1,0 +1,130 @@
+package dev.skein.cli.command.service;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.value.KeyValue;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/// The options by which services join networks.
+final class NetworkFlags {
+  private static final Flag NETWORK =
+      Flag.list("network", "network", "Join a network: NAME[,alias=ALIAS]...")
+          .reading(NetworkFlags::attachment);
+  private static final Flag ENDPOINT_MODE =
+      Flag.choice(
+              "endpoint-mode",
+              "What the service's name resolves to: a virtual IP, or all ready tasks",
+              "vip",
+              "dnsrr")
+          .byDefault("vip");
+
+  private NetworkFlags() {}
+
+  static List<Flag> create() {
+    return List.of(NETWORK, ENDPOINT_MODE);
+  }
+
+  static List<Flag> update() {
+    return List.of(
+        NETWORK.named("network-add", NETWORK.description()),
+        Flag.list("network-rm", "list", "Leave a network"),
+        ENDPOINT_MODE);
+  }
+
+  private static JsonObject attachment(String text) {
+    JsonObject attachment = new JsonObject();
+    JsonArray aliases = new JsonArray();
+    for (String field : text.split(",", -1)) {
+      KeyValue pair = field.contains("=") ? KeyValue.parse(field) : new KeyValue("name", field);
+      if (pair.key().equals("alias")) {
+        aliases.add(pair.value());
+      } else if (pair.key().equals("name") && !attachment.has("Target")) {
+        attachment.addProperty("Target", pair.value());
+      } else {
+        throw new IllegalArgumentException(
+            "unexpected \"" + field + "\": want NAME[,alias=ALIAS]...");
+      }
+    }
+    if (Json.text(attachment, "Target").isEmpty()) {
+      throw new IllegalArgumentException("the network's name is missing");
+    }
+    attachment.add("Aliases", aliases);
+    return attachment;
+  }
+
+  /// Applies all options but `--network-rm`. The daemon replaces names by ids.
+  static void apply(JsonObject spec, Arguments arguments) {
+    JsonArray networks = Json.array(spec, "TaskTemplate.Networks");
+    arguments.all("network", JsonObject.class).forEach(networks::add);
+    arguments.all("network-add", JsonObject.class).forEach(networks::add);
+    if (!networks.isEmpty()) {
+      Json.make(spec, "TaskTemplate").add("Networks", networks);
+    }
+    if (arguments.has("endpoint-mode")) {
+      Json.make(spec, "EndpointSpec").addProperty("Mode", arguments.text("endpoint-mode"));
+    }
+  }
+
+  /// Applies `--network-rm`. An id works even if the network no longer exists.
+  static void remove(JsonObject spec, Arguments arguments, EngineClient client) throws IOException {
+    Map<String, String> ids = new HashMap<>();
+    for (String name : arguments.texts("network-rm")) {
+      boolean isId =
+          Json.array(spec, "TaskTemplate.Networks").asList().stream()
+              .anyMatch(each -> Json.text(each, "Target").equals(name));
+      ids.put(
+          name,
+          isId ? name : Json.text(client.object(Query.of("/networks", name).toString()), "Id"));
+    }
+    arguments.remove("network-rm", name -> remove(spec, ids.getOrDefault(name, name)));
+  }
+
+  private static boolean remove(JsonObject spec, String id) {
+    return Json.array(spec, "TaskTemplate.Networks")
+        .asList()
+        .removeIf(each -> Json.text(each, "Target").equals(id));
+  }
+
+  /// Gives the service's networks their names, for [#show].
+  static JsonObject named(JsonObject service, EngineClient client) throws IOException {
+    JsonArray joined = Json.array(service, "Spec.TaskTemplate.Networks");
+    for (JsonElement network : joined.isEmpty() ? joined : client.list("/networks")) {
+      for (JsonElement each : joined) {
+        if (Json.text(each, "Target").equals(Json.text(network, "Id"))) {
+          each.getAsJsonObject().addProperty("Name", Json.text(network, "Name"));
+        }
+      }
+    }
+    return service;
+  }
+
+  static void show(JsonObject service, PrettyFields sheet) {
+    JsonArray joined = Json.array(service, "Spec.TaskTemplate.Networks");
+    if (!joined.isEmpty()) {
+      sheet.heading("Networks");
+    }
+    for (JsonElement each : joined) {
+      String id = Json.text(each, "Target");
+      StringBuilder line =
+          new StringBuilder(Json.at(each, "Name") == null ? id : Json.text(each, "Name"));
+      for (JsonElement ip : Json.array(service, "Endpoint.VirtualIPs")) {
+        if (Json.text(ip, "NetworkID").equals(id)) {
+          line.append(", virtual IP ").append(Json.text(ip, "Addr"));
+        }
+      }
+      Json.array(each, "Aliases")
+          .forEach(alias -> line.append(", alias ").append(alias.getAsString()));
+      sheet.item(line.toString());
+    }
+  }
+}

@@ -1,0 +1,139 @@
+package dev.skein.cli.command.service;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Set;
+
+/// `skein service autoscale`
+final class ServiceAutoscale {
+  private static final Map<String, String> TARGETS =
+      Map.of(
+          "target-cpu", "TargetCPU",
+          "target-connections", "TargetConnections",
+          "target-rps", "TargetRPS");
+
+  private ServiceAutoscale() {}
+
+  static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] SERVICE",
+            "Scale a service with its load, within bounds."
+                + " Without options, show how it is scaled. With --min 0 it has no tasks while"
+                + " nobody uses it; the first connections then wait until one is ready.")
+        .flags(
+            Flag.uint("min", "Least number of tasks").byDefault("1"),
+            Flag.uint("max", "Greatest number of tasks"),
+            Flag.of(
+                "target-cpu",
+                "percent",
+                "CPU that a task should use, of what it reserves, else of its limit, else of one"
+                    + " CPU",
+                ServiceAutoscale::readPercent),
+            Flag.of(
+                "target-connections",
+                "decimal",
+                "Open connections for each task, counted by the mesh",
+                ServiceAutoscale::readTarget),
+            Flag.of(
+                "target-rps",
+                "decimal",
+                "Connections per second for each task; the mesh does not see requests inside of"
+                    + " connections",
+                ServiceAutoscale::readTarget),
+            Flag.duration("scale-down-delay", "Time of low load before scaling down")
+                .byDefault("5m"),
+            Flag.duration("scale-up-delay", "Time of high load before scaling up").byDefault("0s"),
+            Flag.bool("off", "Stop autoscaling"))
+        .arguments(1, 1)
+        .naming(Naming.SERVICES)
+        .examples(
+            "skein service autoscale --min 2 --max 20 --target-cpu 70% web",
+            "skein service autoscale --min 0 --max 5 --target-connections 100 web",
+            "skein service autoscale --max 30 web",
+            "skein service autoscale --off web")
+        .does(ServiceAutoscale::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments) throws IOException {
+    String name = arguments.argument(0);
+    boolean changes = arguments.otherThan(Set.of("off", "help")) != null;
+    if (arguments.is("off") && changes) {
+      throw new UsageException("--off goes with no other option");
+    }
+    try (EngineClient client = context.client()) {
+      if (changes || arguments.is("off")) {
+        client.change(
+            () -> {
+              JsonObject service = ServiceCommands.require(client, name);
+              JsonObject spec = Json.make(service, "Spec");
+              if (changes) {
+                edit(Json.make(spec, "Autoscale"), arguments);
+              } else {
+                spec.remove("Autoscale");
+              }
+              return ServiceUpdate.post(client, service, spec, false);
+            });
+        context.println(name);
+      } else {
+        context.println(text(ServiceCommands.require(client, name)));
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  private static void edit(JsonObject autoscale, Arguments arguments) {
+    arguments.copy("min", autoscale, "Min");
+    arguments.copy("max", autoscale, "Max");
+    arguments.copy("scale-down-delay", autoscale, "ScaleDownDelay");
+    arguments.copy("scale-up-delay", autoscale, "ScaleUpDelay");
+    if (TARGETS.keySet().stream().anyMatch(arguments::has)) {
+      TARGETS.values().forEach(autoscale::remove);
+    }
+    TARGETS.forEach((flag, field) -> arguments.copy(flag, autoscale, field));
+  }
+
+  /// A service's autoscaling settings, in one or two lines.
+  static String text(JsonObject service) {
+    JsonObject autoscale = Json.object(service, "Spec.Autoscale");
+    if (autoscale.isEmpty()) {
+      return "not scaled by itself";
+    }
+    StringBuilder text = new StringBuilder();
+    text.append(Json.number(autoscale, "Min", 1))
+        .append(" to ")
+        .append(Json.number(autoscale, "Max", 0))
+        .append(" tasks");
+    target(text, autoscale, "TargetCPU", "% of CPU each");
+    target(text, autoscale, "TargetConnections", " open connections each");
+    target(text, autoscale, "TargetRPS", " connections per second each");
+    String last = Json.text(service, "AutoscaleStatus.Message");
+    return last.isEmpty() ? text.toString() : text + "\nlast " + last;
+  }
+
+  private static void target(StringBuilder text, JsonObject json, String field, String words) {
+    if (Json.at(json, field) != null) {
+      String number = Json.text(json, field);
+      text.append(", ")
+          .append(number.endsWith(".0") ? number.substring(0, number.length() - 2) : number)
+          .append(words);
+    }
+  }
+
+  private static Double readPercent(String text) {
+    return readTarget(text.endsWith("%") ? text.substring(0, text.length() - 1) : text);
+  }
+
+  private static Double readTarget(String text) {
+    return Flag.readDecimal(text, Double.MIN_VALUE, Double.MAX_VALUE, "more than 0");
+  }
+}

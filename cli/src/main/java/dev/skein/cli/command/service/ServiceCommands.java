@@ -1,0 +1,59 @@
+package dev.skein.cli.command.service;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.ForEachArgument;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein service …`
+public final class ServiceCommands {
+  private ServiceCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Manage services",
+        List.of(
+            new Entry("create", "Create a service", ServiceCreate::leaf),
+            new Entry("ls", List.of("list"), "List the services", ServiceListing::leaf),
+            new Entry("ps", "List the tasks of services", ServiceTasks::leaf),
+            new Entry("inspect", "Show everything about services", ServiceInspection::leaf),
+            new Entry("explain", "Tell why services are not as desired", ServiceExplain::leaf),
+            new Entry("scale", "Set how many tasks services have", ServiceScale::leaf),
+            new Entry("update", "Change a service", ServiceUpdate::leaf),
+            new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
+            new Entry("rebalance", "Spread a service's tasks evenly", Rebalance::service),
+            new Entry("stats", "Show what the tasks of a service use", Stats::service),
+            new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
+            new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),
+            new Entry("logs", "Show what tasks have printed", ServiceLogs::leaf),
+            new Entry("rm", List.of("remove"), "Remove services", ServiceCommands::rm)));
+  }
+
+  /// A service by id or name, without defaults for values that its spec omits.
+  static JsonObject get(EngineClient client, String reference) throws IOException {
+    return client.object(Query.of("/services", reference).toString());
+  }
+
+  /// A service by id or name; fails with a clear message if there is none.
+  static JsonObject require(EngineClient client, String reference) throws IOException {
+    return client
+        .find(Query.of("/services", reference).toString())
+        .orElseThrow(() -> new FailureException("no such service: " + reference));
+  }
+
+  static Leaf rm() {
+    return Leaf.of("SERVICE [SERVICE...]", "Remove services and stop their tasks.")
+        .arguments(1, Integer.MAX_VALUE)
+        .naming(Naming.SERVICES)
+        .examples("skein service rm web")
+        .calls(ForEachArgument.removing("/services"));
+  }
+}

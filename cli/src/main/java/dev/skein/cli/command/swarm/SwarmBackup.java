@@ -1,0 +1,264 @@
+package dev.skein.cli.command.swarm;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.BackupFile;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.Inspection;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.framework.Terminal;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.TextFile;
+import dev.skein.model.UserText;
+import java.io.Console;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/// `skein swarm backup`, `backup-inspect`, `restore` and `rejoin`
+
+final class SwarmBackup {
+  private static final Flag PASSPHRASE =
+      Flag.string(
+          "passphrase-file",
+          "file",
+          "File with the passphrase; by default it is read from standard input");
+
+  /// More than the daemon accepts, in any encoding, so that it refuses a passphrase that was cut
+  /// off here. The daemon removes a byte order mark: older backups need it.
+  private static final int PASSPHRASE_BYTES_MAX = 8192;
+
+  private SwarmBackup() {}
+
+  static Leaf backup() {
+    return Leaf.of(
+            "[OPTIONS] FILE",
+            "Save the running swarm's state, with its secrets, in a file, and verify the file. A"
+                + " passphrase of at least 12 characters seals it. The data in volumes is not"
+                + " saved. For a schedule, see 'skein swarm update'.")
+        .flags(PASSPHRASE)
+        .arguments(1, 1)
+        .examples(
+            "skein swarm backup swarm.backup",
+            "skein swarm backup --passphrase-file /root/passphrase swarm.backup")
+        .does(SwarmBackup::runBackup);
+  }
+
+  private static int runBackup(CommandContext context, Arguments arguments) throws IOException {
+    BackupFile file = file(arguments);
+    byte[] passphrase = passphrase(arguments, true);
+    if (isHardToType(passphrase)) {
+      context.warn(
+          "the passphrase has a space at one end, several lines, or bytes that are no text in"
+              + " UTF-8. They count, so keep an exact copy.");
+    }
+    try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
+      context.out().print(words(file.save(client, passphrase)));
+    }
+    context.println(
+        "\nSaved and verified "
+            + arguments.argument(0)
+            + ". Keep it and its passphrase outside the swarm.");
+    return ExitCode.SUCCESS;
+  }
+
+  /// Whether typing what an editor shows would give another passphrase.
+  private static boolean isHardToType(byte[] passphrase) {
+    String text =
+        new String(TextFile.unmarked(passphrase), StandardCharsets.UTF_8)
+            .replaceFirst("[\r\n]+\\z", "");
+    return !UserText.oneLine(UserText.pasted(text)).equals(text) || text.indexOf('\uFFFD') >= 0;
+  }
+
+  static Leaf inspect() {
+    return Leaf.of(
+            "[OPTIONS] FILE",
+            "Verify a whole backup and show what it holds. Any daemon can do it, in a swarm or"
+                + " not.")
+        .flags(PASSPHRASE, Inspection.FORMAT)
+        .arguments(1, 1)
+        .examples(
+            "skein swarm backup-inspect swarm.backup",
+            "skein swarm backup-inspect --format '{{.CreatedAt}}' swarm.backup")
+        .does(
+            (context, arguments) -> {
+              BackupFile file = file(arguments);
+              try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
+                JsonObject info = file.inspect(client, passphrase(arguments, false));
+                return Inspection.run(
+                    context, arguments, "backup", name -> info, SwarmBackup::words, true);
+              }
+            });
+  }
+
+  private static String words(JsonObject info) {
+    PrettyFields sheet = new PrettyFields();
+    sheet.line("ClusterID", Json.text(info, "ClusterID"));
+    sheet.line("Created", Json.text(info, "CreatedAt"));
+    sheet.line("Feature Level", Json.text(info, "FeatureLevel"));
+    sheet.line("Root Digest", Json.text(info, "RootDigest"));
+    for (String name :
+        List.of("Index", "Nodes", "Services", "Tasks", "Networks", "Configs", "Secrets")) {
+      sheet.line(name, Long.toString(Json.number(info, name, 0)));
+    }
+    sheet.heading("Managers");
+    Json.array(info, "Managers").forEach(address -> sheet.item(address.getAsString()));
+    return sheet.toString();
+  }
+
+  static Leaf restore() {
+    return Leaf.of(
+            "[OPTIONS] FILE",
+            "Restore a lost swarm from a backup, with this node as its only manager. This node must"
+                + " not be part of a swarm. The backup's nodes can rejoin as workers and keep their"
+                + " tasks. All changes after the backup are undone.")
+        .flags(
+            PASSPHRASE,
+            SwarmCommands.ADVERTISE,
+            SwarmCommands.DATA_ADDRESS,
+            SwarmCommands.LISTEN,
+            SwarmCommands.AVAILABILITY,
+            Flag.bool(
+                "drop-nodes",
+                "Forget and lock out the backup's nodes; all tasks start anew, with empty volumes"),
+            Flag.duration("rejoin-within", "How long to wait for a node before its tasks move")
+                .byDefault("5m"))
+        .arguments(1, 1)
+        .examples(
+            "skein swarm restore --advertise-addr 192.168.99.100 swarm.backup",
+            "skein swarm restore --drop-nodes swarm.backup")
+        .does(SwarmBackup::runRestore);
+  }
+
+  private static int runRestore(CommandContext context, Arguments arguments) throws IOException {
+    if (arguments.is("drop-nodes") && arguments.has("rejoin-within")) {
+      throw new UsageException("--drop-nodes and --rejoin-within do not go together");
+    }
+    JsonObject options = new JsonObject();
+    arguments.copy("listen-addr", options, "ListenAddr");
+    arguments.copy("advertise-addr", options, "AdvertiseAddr");
+    arguments.copy("data-path-addr", options, "DataPathAddr");
+    arguments.copy("availability", options, "Availability");
+    arguments.copy("drop-nodes", options, "DropNodes");
+    arguments.copy("rejoin-within", options, "RejoinWithin");
+    SwarmCommands.useLocalAddress(context, arguments, options, "");
+    BackupFile file = file(arguments);
+    if (arguments.is("drop-nodes") && !arguments.has("availability")) {
+      context
+          .err()
+          .println(
+              "Warning: replicas start without the volumes of the dropped nodes. With"
+                  + " --availability pause, they wait until you have put their data back.");
+    }
+    try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
+      JsonObject restored = file.restore(client, passphrase(arguments, false), options);
+      String id = Json.text(restored, "NodeID");
+      context.println(
+          "Swarm restored as of %s: current node (%s) is now its only manager.\n"
+              .formatted(Json.text(restored, "CreatedAt"), id));
+      printRejoin(context, client, id);
+      SwarmCommands.printJoin(context, client, id, "worker");
+      if (Json.flag(client.object("/swarm"), "Spec.EncryptionConfig.AutoLockManagers")) {
+        context.println("The unlock key is new.");
+        SwarmLock.printKey(context, client, false);
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  private static void printRejoin(CommandContext context, EngineClient client, String self)
+      throws IOException {
+    String address = "";
+    List<String> others = new ArrayList<>();
+    for (JsonElement node : client.list("/nodes")) {
+      if (Json.text(node, "ID").equals(self)) {
+        address = Json.text(node, "ManagerStatus.Addr");
+      } else {
+        others.add(Json.text(node, "Description.Hostname"));
+      }
+    }
+    if (!others.isEmpty()) {
+      others.sort(null);
+      context.println(
+          """
+          These nodes may rejoin as workers: %s
+          On each that 'skein node ls' does not show as ready, run:
+
+              skein swarm rejoin %s
+
+          Remove lost nodes with 'skein node rm --force'. Add managers with 'skein node promote'.
+          """
+              .formatted(String.join(", ", others), address));
+    }
+  }
+
+  static Leaf rejoin() {
+    return Leaf.of(
+            "HOST:PORT",
+            "Connect this node to its swarm's manager at a new address, after a restore. It keeps"
+                + " its id and its tasks. A former manager becomes a worker and saves its state as"
+                + " a backup in the data directory, below 'superseded'.")
+        .arguments(1, 1)
+        .examples("skein swarm rejoin 192.168.99.100:2377")
+        .calls(
+            (context, arguments, client) -> {
+              JsonObject request = new JsonObject();
+              request.addProperty("RemoteAddr", arguments.argument(0));
+              client.post("/skein/v1/swarm/rejoin", request);
+              context.println("This node rejoined its swarm.");
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  private static BackupFile file(Arguments arguments) throws IOException {
+    String name = arguments.argument(0);
+    if (name.isEmpty() || name.equals("-")) {
+      throw new UsageException("FILE must name a file, not \"" + name + "\"");
+    }
+    Path path = Path.of(name);
+    String passphrase = arguments.text("passphrase-file");
+    if (passphrase != null && Files.exists(path) && Files.isSameFile(path, Path.of(passphrase))) {
+      throw new UsageException(name + " is the passphrase's file");
+    }
+    return new BackupFile(path);
+  }
+
+  /// @param isNew whether to ask twice: nobody could open a backup with a mistyped passphrase
+  @SuppressWarnings("SystemConsoleNull") // Since Java 25 it is null again without a terminal.
+  private static byte[] passphrase(Arguments arguments, boolean isNew) throws IOException {
+    String file = arguments.text("passphrase-file");
+    if (file != null) {
+      return TextFile.firstBytes(Path.of(file), PASSPHRASE_BYTES_MAX);
+    }
+    Console console = System.console();
+    if (console == null) {
+      try (Terminal terminal = Terminal.withoutEcho()) {
+        if (terminal != null) {
+          throw new FailureException(
+              "the output is redirected, so there is nowhere to ask: use --passphrase-file");
+        }
+      }
+      return System.in.readNBytes(PASSPHRASE_BYTES_MAX);
+    }
+    char[] typed = console.readPassword("Enter passphrase: ");
+    if (isNew && !Arrays.equals(typed, console.readPassword("Enter it again: "))) {
+      throw new FailureException("the two passphrases differ");
+    }
+    String text = typed == null ? "" : new String(typed);
+    if (text.indexOf('\uFFFD') >= 0) {
+      throw new FailureException("the locale can't decode this passphrase: use --passphrase-file");
+    }
+    return text.getBytes(StandardCharsets.UTF_8);
+  }
+}

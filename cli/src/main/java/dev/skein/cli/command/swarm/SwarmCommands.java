@@ -1,0 +1,357 @@
+package dev.skein.cli.command.swarm;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.DevClusterFinder;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.command.service.PlacementFlags;
+import dev.skein.cli.command.service.Rebalance;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.Defaults;
+import dev.skein.model.UserText;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.Consumer;
+
+/// `skein swarm …`
+public final class SwarmCommands {
+  static final Flag ADVERTISE =
+      Flag.string(
+          "advertise-addr",
+          "string",
+          "Address that other nodes reach this one at (format: <ip|interface>[:port])");
+  static final Flag LISTEN =
+      Flag.string(
+              "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
+          .byDefault(Defaults.LISTEN_ADDRESS);
+  private static final Flag POOL =
+      Flag.list(
+          "default-addr-pool",
+          "cidr",
+          "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
+  private static final Flag POOL_MASK =
+      Flag.uint("default-addr-pool-mask-length", "Length of the subnets' prefix").byDefault("24");
+  static final Flag DATA_ADDRESS =
+      Flag.string(
+          "data-path-addr",
+          "string",
+          "Address or interface for the networks' traffic between nodes");
+  private static final Flag DATA_PORT =
+      Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
+          .byDefault("4789");
+  static final Flag AVAILABILITY =
+      Flag.choice("availability", "Availability of the node", "active", "pause", "drain")
+          .byDefault("active");
+  static final Flag CERT_EXPIRY =
+      Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
+  private static final Flag HEARTBEAT =
+      Flag.duration("dispatcher-heartbeat", "How often nodes report to a manager");
+  private static final Flag HISTORY =
+      Flag.uint("task-history-limit", "How many finished tasks are kept for each slot");
+  private static final Flag SNAPSHOT_INTERVAL =
+      Flag.uint("snapshot-interval", "Log entries between Raft snapshots");
+
+  private static final Flag AUTO_REBALANCE =
+      Flag.bool("auto-rebalance", "Rebalance when a node joins or returns");
+  public static final Flag EPHEMERAL =
+      Flag.bool("ephemeral", "Remove this worker once it is down for --ephemeral-after");
+  public static final Flag EPHEMERAL_AFTER =
+      Flag.duration("ephemeral-after", "How long an ephemeral worker is down before it is removed")
+          .byDefault("10m");
+  private static final Flag STRATEGY =
+      PlacementFlags.strategy("How tasks of services that name no strategy are placed");
+
+  private SwarmCommands() {}
+
+  /// Writes the ephemeral options into a node's spec or a join request.
+  public static void addEphemeral(JsonObject spec, Arguments arguments) {
+    arguments.copy("ephemeral", spec, "Ephemeral");
+    arguments.copy("ephemeral-after", spec, "EphemeralAfter");
+  }
+
+  public static Group group() {
+    return new Group(
+        "Make, join and manage a swarm",
+        List.of(
+            new Entry("init", "Make this node the first manager of a swarm", SwarmCommands::init),
+            new Entry("join", "Join a swarm as a manager or a worker", SwarmCommands::join),
+            new Entry(
+                "join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
+            new Entry("leave", "Leave the swarm", SwarmCommands::leave),
+            new Entry("update", "Change the swarm's settings", SwarmCommands::update),
+            new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
+            new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
+            new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
+            new Entry("backup", "Save the swarm's state in a sealed file", SwarmBackup::backup),
+            new Entry(
+                "backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
+            new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
+            new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
+            new Entry(
+                "upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
+            new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
+            new Entry(
+                "consolidate",
+                "Empty nodes by packing tasks onto others",
+                Rebalance::consolidate)));
+  }
+
+  static Leaf init() {
+    return Leaf.of("[OPTIONS]", "Make this node the first manager of a new swarm.")
+        .flags(
+            ADVERTISE,
+            DATA_ADDRESS,
+            LISTEN,
+            AVAILABILITY,
+            CERT_EXPIRY.byDefault("2160h0m0s"),
+            HEARTBEAT.byDefault("1s"),
+            HISTORY.byDefault("5"),
+            SNAPSHOT_INTERVAL.byDefault("10000"),
+            STRATEGY.byDefault("spread"),
+            SwarmLock.AUTOLOCK,
+            POOL,
+            POOL_MASK,
+            DATA_PORT,
+            Flag.bool(
+                "force-new-cluster",
+                "Recover from a lost quorum: keep the state, with this node as the only manager"))
+        .examples(
+            "skein swarm init",
+            "skein swarm init --advertise-addr 192.168.99.100",
+            "skein swarm init --force-new-cluster")
+        .does(SwarmCommands::runInit);
+  }
+
+  private static int runInit(CommandContext context, Arguments arguments) throws IOException {
+    JsonObject request = new JsonObject();
+    boolean again = arguments.is("force-new-cluster");
+    String listen = arguments.text("listen-addr");
+    String availability = arguments.text("availability");
+    // A recovered swarm keeps settings that are not given.
+    if (!again || listen != null) {
+      request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
+    }
+    arguments.copy("advertise-addr", request, "AdvertiseAddr");
+    arguments.copy("data-path-addr", request, "DataPathAddr");
+    if (!again || availability != null) {
+      request.addProperty("Availability", availability == null ? "active" : availability);
+    }
+    if (!again) {
+      useLocalAddress(context, arguments, request, "");
+    }
+    request.addProperty("ForceNewCluster", again);
+    if (!arguments.texts("default-addr-pool").isEmpty()) {
+      request.add("DefaultAddrPool", Json.strings(arguments.texts("default-addr-pool")));
+    }
+    arguments.copy("default-addr-pool-mask-length", request, "SubnetSize");
+    arguments.copy("data-path-port", request, "DataPathPort");
+    JsonObject spec = new JsonObject();
+    applySettings(spec, arguments);
+    request.add("Spec", spec);
+    try (EngineClient client = context.client()) {
+      JsonElement answer = client.post("/swarm/init", request);
+      String id = answer.isJsonPrimitive() ? answer.getAsString() : "";
+      context.println("Swarm initialized: current node (" + id + ") is now a manager.\n");
+      printJoin(context, client, id, "worker");
+      context.println(
+          "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
+              + " instructions.\n");
+      if (arguments.is("autolock")) {
+        SwarmLock.printKey(context, client, false);
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  static void applySettings(JsonObject spec, Arguments arguments) {
+    if (arguments.has("autolock")) {
+      Json.make(spec, "EncryptionConfig").addProperty("AutoLockManagers", arguments.is("autolock"));
+    }
+    arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
+    arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
+    arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
+    arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
+    arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
+    arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
+    BackupFlags.apply(spec, arguments);
+  }
+
+  static Leaf join() {
+    return Leaf.of(
+            "[OPTIONS] HOST:PORT", "Join a swarm; the token says whether as manager or worker.")
+        .flags(
+            Flag.string("token", "string", "Token of the swarm, from 'join-token'"),
+            ADVERTISE,
+            DATA_ADDRESS,
+            LISTEN,
+            AVAILABILITY,
+            EPHEMERAL,
+            EPHEMERAL_AFTER)
+        .arguments(1, 1)
+        .examples("skein swarm join --token SWMTKN-1-… 192.168.99.100:2377")
+        .does(SwarmCommands::runJoin);
+  }
+
+  private static int runJoin(CommandContext context, Arguments arguments) throws IOException {
+    String token = arguments.text("token");
+    if (token == null || token.isEmpty()) {
+      throw new UsageException("--token is missing: run 'skein swarm join-token' on a manager");
+    }
+    JsonObject request = new JsonObject();
+    String listen = arguments.text("listen-addr");
+    request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
+    arguments.copy("advertise-addr", request, "AdvertiseAddr");
+    arguments.copy("data-path-addr", request, "DataPathAddr");
+    useLocalAddress(context, arguments, request, UserText.pasted(arguments.argument(0)));
+    JsonArray remotes = new JsonArray();
+    remotes.add(arguments.argument(0));
+    request.add("RemoteAddrs", remotes);
+    request.addProperty("JoinToken", token);
+    String availability = arguments.text("availability");
+    request.addProperty("Availability", availability == null ? "active" : availability);
+    addEphemeral(request, arguments);
+    try (EngineClient client = context.client()) {
+      client.post("/swarm/join", request);
+      boolean manager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
+      context.println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  /// Gives a node of a local cluster its address, unless the user has named one.
+  static void useLocalAddress(
+      CommandContext context, Arguments arguments, JsonObject request, String manager)
+      throws IOException {
+    if (!arguments.has("listen-addr") && !arguments.has("advertise-addr")) {
+      String address = DevClusterFinder.address(context.endpoint(), manager, context.environment());
+      if (address != null) {
+        request.addProperty("ListenAddr", address);
+      }
+    }
+  }
+
+  static Leaf joinToken() {
+    return Leaf.of("[OPTIONS] (worker|manager)", "Show or change the token for joining.")
+        .flags(
+            Flag.bool("rotate", "Make a new token; the old one is void"),
+            Flag.bool("quiet", 'q', "Print only the token"))
+        .arguments(1, 1)
+        .words("worker", "manager")
+        .examples("skein swarm join-token worker", "skein swarm join-token --rotate -q manager")
+        .does(SwarmCommands::runJoinToken);
+  }
+
+  private static int runJoinToken(CommandContext context, Arguments arguments) throws IOException {
+    String role = arguments.argument(0);
+    if (!role.equals("worker") && !role.equals("manager")) {
+      throw new UsageException("unknown role \"" + role + "\": worker or manager");
+    }
+    boolean quiet = arguments.is("quiet");
+    try (EngineClient client = context.client()) {
+      if (arguments.is("rotate")) {
+        String which = role.equals("worker") ? "rotateWorkerToken" : "rotateManagerToken";
+        change(client, query -> query.with(which, "true"), spec -> {});
+        if (!quiet) {
+          context.println("Successfully rotated " + role + " join token.\n");
+        }
+      }
+      if (quiet) {
+        context.println(token(client.object("/swarm"), role));
+      } else {
+        printJoin(context, client, Json.text(client.object("/info"), "Swarm.NodeID"), role);
+      }
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  static void change(EngineClient client, Consumer<Query> ask, Consumer<JsonObject> editSpec)
+      throws IOException {
+    client.change(
+        () -> {
+          JsonObject swarm = client.object("/swarm");
+          Query query =
+              Query.of("/swarm/update").with("version", Json.number(swarm, "Version.Index", 0));
+          ask.accept(query);
+          JsonObject spec = Json.object(swarm, "Spec");
+          editSpec.accept(spec);
+          return client.post(query.toString(), spec);
+        });
+  }
+
+  private static String token(JsonObject swarm, String role) {
+    return Json.text(swarm, role.equals("worker") ? "JoinTokens.Worker" : "JoinTokens.Manager");
+  }
+
+  static void printJoin(CommandContext context, EngineClient client, String nodeId, String role)
+      throws IOException {
+    JsonObject node = client.object(Query.of("/nodes", nodeId).toString());
+    JsonObject swarm = client.object("/swarm");
+    String address = Json.text(node, "ManagerStatus.Addr");
+    context.println("To add a " + role + " to this swarm, run the following command:\n");
+    context.println("    skein swarm join --token " + token(swarm, role) + " " + address + "\n");
+    if (address.startsWith(DevClusterFinder.LOOPBACK)) {
+      context.println(
+          "This swarm is a local cluster. Run the command on this machine, with SKEIN_HOST set to"
+              + " the\n"
+              + "socket of a daemon that is in no swarm.\n");
+    }
+  }
+
+  static Leaf leave() {
+    return Leaf.of("[OPTIONS]", "Leave the swarm.")
+        .flags(
+            Flag.bool("force", 'f', "Leave even as a manager, and even if this costs the quorum"))
+        .examples("skein swarm leave", "skein swarm leave --force")
+        .does(
+            (context, arguments) -> {
+              try (EngineClient client = context.client()) {
+                client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
+              }
+              context.println("Node left the swarm.");
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  static Leaf update() {
+    return Leaf.of("[OPTIONS]", "Change the swarm's settings.")
+        .flags(
+            CERT_EXPIRY,
+            HEARTBEAT,
+            HISTORY,
+            SNAPSHOT_INTERVAL,
+            STRATEGY,
+            AUTO_REBALANCE,
+            SwarmLock.AUTOLOCK)
+        .flags(BackupFlags.all())
+        .examples(
+            "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
+            "skein swarm update --placement-strategy binpack",
+            "skein swarm update --auto-rebalance",
+            "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
+                + " pass")
+        .calls(
+            (context, arguments, client) -> {
+              change(client, query -> {}, spec -> applySettings(spec, arguments));
+              context.println("Swarm updated.");
+              if (BackupFlags.schedules(arguments)) {
+                context.println(
+                    "'skein info' shows how backups go. Keep their passphrase outside the swarm"
+                        + " too.");
+              }
+              if (arguments.is("autolock")) {
+                SwarmLock.printKey(context, client, false);
+              }
+              return ExitCode.SUCCESS;
+            });
+  }
+}

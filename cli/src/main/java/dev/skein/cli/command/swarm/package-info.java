@@ -1,0 +1,5 @@
+/// `skein swarm`.
+@NullMarked
+package dev.skein.cli.command.swarm;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,104 @@
+package dev.skein.cli.command.system;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.StringJoiner;
+
+/// `skein audit`
+public final class AuditCommand {
+  private static final String TABLE =
+      "{{.Time}}\t{{.Node}}\t{{.User}}\t{{.From}}\t{{.Action}}\t{{if"
+          + " .Target}}{{.Target}}{{else}}{{.ID}}{{end}}\t{{.Outcome}}\t{{.Index}}\t{{.Details}}";
+  private static final String[] FIELDS = {
+    "Time", "Node", "User", "From", "Action", "Target", "ID", "Outcome", "Index", "Details"
+  };
+
+  private static final int TAIL_DEFAULT = 100;
+
+  private AuditCommand() {}
+
+  public static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "Show who changed what, and what was refused. A manager shows the records of all"
+                + " managers, another node its own. Filters: action, node, outcome, target, user.")
+        .flags(
+            Filters.FILTER,
+            Filters.FORMAT.byDefault("table"),
+            Flag.string("since", "string", "Show only records since this time"),
+            Flag.string("until", "string", "Show only records until this time"),
+            Flag.string("tail", 'n', "number", "Show this many of the latest records")
+                .byDefault(Integer.toString(TAIL_DEFAULT)))
+        .examples(
+            "skein audit",
+            "skein audit --filter target=web --since 24h",
+            "skein audit --filter action=secret --filter user=auid=1000",
+            "skein audit --filter outcome=refused --format json")
+        .calls(AuditCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    Query query = Query.of("/skein/v1/audit").filters(Filters.of(arguments));
+    Filters.time(context, arguments, "since", query);
+    Filters.time(context, arguments, "until", query);
+    String tail = arguments.text("tail");
+    if (tail != null) {
+      query.with("tail", tail);
+    }
+    JsonObject answer = client.object(query.toString());
+    String format = arguments.text("format");
+    Listing listing = new Listing(TABLE, "ID").fields(FIELDS);
+    for (JsonElement record : Json.array(answer, "Records")) {
+      listing.add("json".equals(format) ? record.getAsJsonObject() : row(record, context.zone()));
+    }
+    context.out().print(listing.render(format, false));
+    context.out().flush();
+    if (tail == null && Json.array(answer, "Records").size() == TAIL_DEFAULT) {
+      context.err().println("Only the latest records are shown: use --tail or --until for others.");
+    }
+    JsonArray warnings = Json.array(answer, "Warnings");
+    for (JsonElement warning : warnings) {
+      context.printError("Incomplete: " + warning.getAsString());
+    }
+    return warnings.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
+  }
+
+  private static JsonObject row(JsonElement record, ZoneId zone) {
+    JsonObject row = new JsonObject();
+    for (String field : FIELDS) {
+      row.addProperty(field, Json.text(record, field));
+    }
+    Instant time = Human.instant(Json.text(record, "Time"));
+    if (time != null) {
+      row.addProperty(
+          "Time", DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(zone).withNano(0)));
+    }
+    String reason = Json.text(record, "Reason");
+    if (!reason.isEmpty()) {
+      row.addProperty("Outcome", Json.text(record, "Outcome") + ": " + reason);
+    }
+    StringJoiner details = new StringJoiner(" ");
+    for (JsonElement detail : Json.array(record, "Details")) {
+      details.add(detail.getAsString());
+    }
+    row.addProperty("Details", details.toString());
+    return row;
+  }
+}

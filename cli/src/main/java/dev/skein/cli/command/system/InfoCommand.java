@@ -1,0 +1,97 @@
+package dev.skein.cli.command.system;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.swarm.BackupFlags;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.template.Template;
+import java.io.IOException;
+
+/// `skein info`
+public final class InfoCommand {
+  private InfoCommand() {}
+
+  public static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "Show the state of the daemon and its swarm, and what this node can't do and why.")
+        .flags(
+            Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
+        .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
+        .readOnly()
+        .calls(InfoCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    JsonObject info = client.object("/info");
+    String format = arguments.text("format");
+    if (format == null || format.isEmpty()) {
+      context.out().print(words(info, client.endpoint().toString()));
+    } else if (format.equals("json")) {
+      context.println(Json.write(info));
+    } else {
+      context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  static String words(JsonObject info, String endpoint) {
+    PrettyFields sheet = new PrettyFields();
+    sheet.line("Daemon", endpoint);
+    sheet.line("Name", Json.text(info, "Name"));
+    sheet.lineIf("ID", Json.text(info, "ID"));
+    sheet.lineIf("Server Version", Json.text(info, "ServerVersion"));
+    sheet.lineIf("Operating System", Json.text(info, "OperatingSystem"));
+    sheet.lineIf("Kernel Version", Json.text(info, "KernelVersion"));
+    sheet.lineIf("Architecture", Json.text(info, "Architecture"));
+    sheet.lineIf("CPUs", Json.text(info, "NCPU"));
+    long memory = Json.number(info, "MemTotal", 0);
+    if (memory > 0) {
+      sheet.line("Total Memory", Human.bytes(memory));
+    }
+    sheet.lineIf("State Directory", Json.text(info, "DockerRootDir"));
+    String state = Json.text(info, "Swarm.LocalNodeState");
+    sheet.line("Swarm", state.isEmpty() ? "inactive" : state);
+    sheet.innerIf("Error", Json.text(info, "Swarm.Error"));
+    sheet.innerIf("NodeID", Json.text(info, "Swarm.NodeID"));
+    if (!Json.text(info, "Swarm.NodeID").isEmpty()) {
+      boolean manager = Json.flag(info, "Swarm.ControlAvailable");
+      sheet.inner("Is Manager", Boolean.toString(manager));
+      if (manager) {
+        sheet.innerIf("ClusterID", Json.text(info, "Swarm.Cluster.ID"));
+        sheet.innerIf("Feature Level", Json.text(info, "Swarm.Cluster.FeatureLevel"));
+        sheet.innerIf(
+            "Autolock Managers",
+            Json.text(info, "Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers"));
+        if (Json.flag(info, "Swarm.Cluster.RootRotationInProgress")) {
+          sheet.inner("Root Rotation", "in progress");
+        }
+        sheet.inner("Managers", Long.toString(Json.number(info, "Swarm.Managers", 0)));
+        sheet.inner("Nodes", Long.toString(Json.number(info, "Swarm.Nodes", 0)));
+        BackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);
+      }
+      sheet.innerIf("Node Address", Json.text(info, "Swarm.NodeAddr"));
+      if (!Json.array(info, "Swarm.RemoteManagers").isEmpty()) {
+        sheet.heading(" Manager Addresses");
+        for (JsonElement remote : Json.array(info, "Swarm.RemoteManagers")) {
+          sheet.item(Json.text(remote, "Addr"));
+        }
+      }
+    }
+    if (!Json.array(info, "Warnings").isEmpty()) {
+      sheet.heading("Warnings");
+      Json.array(info, "Warnings").forEach(warning -> sheet.item(warning.getAsString()));
+    }
+    return sheet.toString();
+  }
+}

@@ -1,0 +1,32 @@
+package dev.skein.cli.command.task;
+
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Inspection;
+import java.util.List;
+
+/// `skein task inspect`
+public final class TaskInspection {
+  private TaskInspection() {}
+
+  public static Group group() {
+    return new Group(
+        "Inspect tasks. `skein service ps` and `skein node ps` list them.",
+        List.of(new Entry("inspect", "Show everything about tasks", TaskInspection::leaf)));
+  }
+
+  private static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] TASK [TASK...]",
+            "Show everything about tasks, also about those that have ended and that history still"
+                + " has.")
+        .flags(Inspection.FORMAT)
+        .arguments(1, Integer.MAX_VALUE)
+        .examples(
+            "skein task inspect 0znn1jhdq4zo",
+            "skein task inspect --format '{{.Status.State}}: {{.Status.Err}}' 0znn1jhdq4zo")
+        .readOnly()
+        .calls(Inspection.of("task", "/tasks", task -> ""));
+  }
+}

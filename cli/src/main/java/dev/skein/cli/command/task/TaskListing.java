@@ -1,0 +1,173 @@
+package dev.skein.cli.command.task;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.format.NaturalOrder;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/// Lists tasks, for `service ps` and `node ps`.
+public final class TaskListing {
+  public static final List<Flag> FLAGS =
+      List.of(
+          Filters.FILTER,
+          Filters.FORMAT.byDefault("table"),
+          Flag.bool("no-resolve", "Print ids rather than names"),
+          Filters.NO_TRUNC,
+          Flag.bool("quiet", 'q', "Print only ids of tasks"));
+
+  private static final String TABLE =
+      "{{.ID}}\t{{.Name}}\t{{.Image}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}"
+          + "\t{{.Error}}\t{{.Ports}}";
+  private static final int ERROR_WIDTH = 30;
+
+  private final CommandContext context;
+  private final EngineClient client;
+  private final Arguments arguments;
+  private final Map<String, List<String>> filters;
+  private final boolean full;
+
+  public TaskListing(CommandContext context, EngineClient client, Arguments arguments) {
+    this.context = context;
+    this.client = client;
+    this.arguments = arguments;
+    this.filters = Filters.of(arguments);
+    this.full = arguments.is("no-trunc");
+  }
+
+  /// Adds a filter to the user's own.
+  public void require(String key, String value) {
+    filters.computeIfAbsent(key, _ -> new ArrayList<>()).add(value);
+  }
+
+  public void print() throws IOException {
+    // Users may name nodes by hostname; the API filters by id.
+    if (filters.containsKey("node")) {
+      filters.replace("node", nodeIds(filters.getOrDefault("node", List.of())));
+    }
+    boolean idsOnly = arguments.is("quiet") && !arguments.has("format");
+    Map<String, String> services = new HashMap<>();
+    Map<String, String> nodes = new HashMap<>();
+    if (!idsOnly && !arguments.is("no-resolve")) {
+      names("/services", "Spec.Name", services);
+      names("/nodes", "Description.Hostname", nodes);
+    }
+    // Keep only the rows: a service may have 100,000 tasks.
+    List<Row> rows = new ArrayList<>();
+    client.each(
+        Query.of("/tasks").filters(filters).toString(),
+        task -> rows.add(row(task.getAsJsonObject(), services, nodes)));
+    rows.sort(TaskListing::compare);
+    Listing listing = listing();
+    String previous = "";
+    for (Row row : rows) {
+      if (row.name().equals(previous)) {
+        row.fields().addProperty("Name", " \\_ " + row.name());
+      }
+      previous = row.name();
+      listing.add(row.fields());
+    }
+    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+  }
+
+  /// A task's row in the listing.
+  ///
+  /// @param fields the listing's fields
+  private record Row(String name, Instant created, JsonObject fields) {}
+
+  private List<String> nodeIds(List<String> references) throws IOException {
+    List<String> ids = new ArrayList<>();
+    for (String reference : references) {
+      var node = ApiException.unlessMissing(() -> NodeLookup.get(client, reference));
+      ids.add(node.map(found -> Json.text(found, "ID")).orElse(reference));
+    }
+    return ids;
+  }
+
+  private void names(String target, String path, Map<String, String> names) throws IOException {
+    for (JsonElement object : client.list(target)) {
+      names.put(Json.text(object, "ID"), Json.text(object, path));
+    }
+  }
+
+  private static Listing listing() {
+    return new Listing(TABLE, "ID")
+        .fields("ID", "Name", "Image", "Node")
+        .field("DesiredState", "DESIRED STATE")
+        .field("CurrentState", "CURRENT STATE")
+        .fields("Error", "Ports");
+  }
+
+  // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.
+  private static int compare(Row a, Row b) {
+    int byName = NaturalOrder.INSTANCE.compare(a.name(), b.name());
+    return byName != 0 ? byName : b.created().compareTo(a.created());
+  }
+
+  private static String name(JsonObject task, Map<String, String> services) {
+    String service = Json.text(task, "ServiceID");
+    String known = services.getOrDefault(service, service);
+    long slot = Json.number(task, "Slot", 0);
+    String place = slot == 0 ? Json.text(task, "NodeID") : Long.toString(slot);
+    // A global service that no node can run has one task without a place.
+    return place.isEmpty() ? known : known + "." + place;
+  }
+
+  private Row row(JsonObject task, Map<String, String> services, Map<String, String> nodes) {
+    JsonObject row = new JsonObject();
+    String name = name(task, services);
+    String id = Json.text(task, "ID");
+    row.addProperty("ID", full ? id : Human.shortId(id));
+    row.addProperty("Name", name);
+    row.addProperty("Image", TaskCells.image(Json.object(task, "Spec"), full));
+    String node = Json.text(task, "NodeID");
+    row.addProperty("Node", nodes.getOrDefault(node, node));
+    row.addProperty("DesiredState", Human.capital(Json.text(task, "DesiredState")));
+    row.addProperty("CurrentState", currentState(task));
+    row.addProperty("Error", error(task));
+    row.addProperty("Ports", hostPorts(task));
+    Instant created = Human.instant(Json.text(task, "CreatedAt"));
+    return new Row(name, created == null ? Instant.EPOCH : created, row);
+  }
+
+  /// The state with its age, or with how far the pull of the image is.
+  private String currentState(JsonObject task) {
+    String state = Human.capital(Json.text(task, "Status.State"));
+    String message = Json.text(task, "Status.Message");
+    if (state.equals("Preparing") && message.endsWith("%")) {
+      return state + " " + message;
+    }
+    Instant since = Human.instant(Json.text(task, "Status.Timestamp"));
+    return since == null ? state : state + " " + Human.ago(since, context.now());
+  }
+
+  private String error(JsonObject task) {
+    String error = Json.text(task, "Status.Err");
+    if (error.isEmpty()) {
+      return "";
+    }
+    return "\"" + (full ? error : Human.ellipsis(error, ERROR_WIDTH)) + "\"";
+  }
+
+  private static String hostPorts(JsonObject task) {
+    List<String> ports = new ArrayList<>();
+    for (JsonElement port : Json.array(task, "Status.PortStatus.Ports")) {
+      ports.add(TaskCells.port(port));
+    }
+    return String.join(",", ports);
+  }
+}

@@ -1,0 +1,195 @@
+package dev.skein.cli.framework;
+
+import dev.skein.cli.client.EngineClient;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+
+/// A command of the program: a group of commands, or an executable one.
+public sealed interface Command {
+  /// A named command, created only when needed: each class that isn't loaded speeds up the start.
+  ///
+  /// @param name as the user types it
+  /// @param aliases alternative names
+  /// @param summary one line for the group's help
+  /// @param command creates the command
+  record Entry(String name, List<String> aliases, String summary, Supplier<Command> command) {
+    /// An entry without aliases.
+    public Entry(String name, String summary, Supplier<Command> command) {
+      this(name, List.of(), summary, command);
+    }
+  }
+
+  /// A group of commands.
+  ///
+  /// @param description one sentence for the group's help
+  /// @param entries its commands, in the order of the help
+  record Group(String description, List<Entry> entries) implements Command {}
+
+  /// An [Action] with a client of the daemon, which is closed afterwards.
+  @FunctionalInterface
+  interface ClientAction {
+    int run(CommandContext context, Arguments arguments, EngineClient client) throws IOException;
+  }
+
+  /// Executes a command.
+  @FunctionalInterface
+  interface Action {
+    /// Runs the command.
+    ///
+    /// @return the exit code, see [dev.skein.cli.framework.ExitCode]
+    /// @throws UsageException if the options and arguments conflict
+    int run(CommandContext context, Arguments arguments) throws IOException;
+  }
+
+  /// The kind of object that a command's arguments name, for completion.
+  enum Naming {
+    /// Nothing that can be listed.
+    NOTHING,
+    /// Nodes.
+    NODES,
+    /// Networks.
+    NETWORKS,
+    /// Services.
+    SERVICES,
+    /// Volumes.
+    VOLUMES,
+    /// Images of the node.
+    IMAGES,
+    /// Configs.
+    CONFIGS,
+    /// Secrets.
+    SECRETS,
+    /// Fixed words, from [Leaf#words].
+    WORDS
+  }
+
+  /// An executable command.
+  ///
+  /// @param usage the help's text after the command's name: `[OPTIONS] NODE [NODE...]`
+  /// @param description its purpose, in full sentences
+  /// @param flags its options
+  /// @param interspersed whether options may follow arguments
+  /// @param argumentsMin minimum number of arguments
+  /// @param argumentsMax maximum number of arguments
+  /// @param examples command lines for the help
+  /// @param naming the kind of object that its arguments name
+  /// @param words the fixed words that its arguments can be
+  /// @param readOnly see [Builder#readOnly]
+  record Leaf(
+      String usage,
+      String description,
+      List<Flag> flags,
+      boolean interspersed,
+      int argumentsMin,
+      int argumentsMax,
+      List<String> examples,
+      Naming naming,
+      List<String> words,
+      boolean readOnly,
+      Action action)
+      implements Command {
+    /// Starts the description of a command.
+    public static Builder of(String usage, String description) {
+      return new Builder(usage, description);
+    }
+  }
+
+  /// Builds a command's description.
+  final class Builder {
+    private final String usage;
+    private final String description;
+    private final List<Flag> flags = new ArrayList<>();
+    private final List<String> examples = new ArrayList<>();
+    private boolean interspersed = true;
+    private boolean readOnly;
+    private int min;
+    private int max;
+    private Naming naming = Naming.NOTHING;
+    private List<String> words = List.of();
+
+    private Builder(String usage, String description) {
+      this.usage = usage;
+      this.description = description;
+    }
+
+    /// Adds options.
+    public Builder flags(Flag... more) {
+      flags.addAll(List.of(more));
+      return this;
+    }
+
+    /// Adds options.
+    public Builder flags(List<Flag> more) {
+      flags.addAll(more);
+      return this;
+    }
+
+    /// Sets the number of arguments.
+    public Builder arguments(int least, int most) {
+      min = least;
+      max = most;
+      return this;
+    }
+
+    /// Takes everything after the first argument as arguments too.
+    public Builder optionsFirst() {
+      interspersed = false;
+      return this;
+    }
+
+    /// Sets the kind of object that the arguments name.
+    public Builder naming(Naming what) {
+      naming = what;
+      return this;
+    }
+
+    /// Sets the fixed words that the arguments can be.
+    public Builder words(String... all) {
+      naming = Naming.WORDS;
+      words = List.of(all);
+      return this;
+    }
+
+    /// Adds command lines to the help.
+    public Builder examples(String... lines) {
+      examples.addAll(List.of(lines));
+      return this;
+    }
+
+    /// Lets the resident client run the command. With any options, the command must only read from
+    /// the daemon and print text: it changes nothing, waits for nothing, prints no secret, and uses
+    /// neither files nor standard input. It may run twice.
+    public Builder readOnly() {
+      readOnly = true;
+      return this;
+    }
+
+    /// Completes the command with an action that calls the daemon.
+    public Leaf calls(ClientAction action) {
+      return does(
+          (context, arguments) -> {
+            try (EngineClient client = context.client()) {
+              return action.run(context, arguments, client);
+            }
+          });
+    }
+
+    /// Sets the action and completes the command.
+    public Leaf does(Action action) {
+      return new Leaf(
+          usage,
+          description,
+          flags,
+          interspersed,
+          min,
+          max,
+          examples,
+          naming,
+          words,
+          readOnly,
+          action);
+    }
+  }
+}

@@ -1,0 +1,251 @@
+package dev.skein.cli.framework;
+
+import com.google.gson.JsonElement;
+import dev.skein.cli.client.Endpoint;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TlsFiles;
+import dev.skein.cli.format.Json;
+import dev.skein.model.UserText;
+import java.io.PrintStream;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneId;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/// A command's context: its streams, environment and clocks, and the daemon's address.
+///
+/// Owned by the thread that runs the command.
+public final class CommandContext {
+  /// The assumed width of a terminal that doesn't report its own, in columns.
+  private static final int COLUMNS_DEFAULT = 80;
+
+  private final PrintStream out;
+  private final PrintStream err;
+  private final Map<String, String> environment;
+  private final InstantSource wall;
+  private final LongSupplier nanoTime;
+  private final Interrupts interrupts;
+  private final boolean terminal;
+  private final boolean root;
+  private @Nullable String host;
+  private @Nullable String tlsCa;
+  private @Nullable String tlsCert;
+  private @Nullable String tlsKey;
+  private boolean shared;
+  private boolean shareable = true;
+
+  /// @param environment the process's environment
+  /// @param wall the wall clock
+  /// @param nanoTime monotonic nanoseconds
+  /// @param terminal whether `out` is a terminal that supports cursor movement
+  /// @param root whether the user is root
+  public CommandContext(
+      PrintStream out,
+      PrintStream err,
+      Map<String, String> environment,
+      InstantSource wall,
+      LongSupplier nanoTime,
+      Interrupts interrupts,
+      boolean terminal,
+      boolean root) {
+    this.out = out;
+    this.err = err;
+    this.environment = environment;
+    this.wall = wall;
+    this.nanoTime = nanoTime;
+    this.interrupts = interrupts;
+    this.terminal = terminal;
+    this.root = root;
+  }
+
+  /// The context for commands, with this process's clocks. The startup cache's training uses it
+  /// too, so that the cache holds the same classes.
+  @RealTime
+  public static CommandContext real(
+      PrintStream out,
+      PrintStream err,
+      Map<String, String> environment,
+      Interrupts interrupts,
+      boolean terminal) {
+    return new CommandContext(
+        out,
+        err,
+        environment,
+        InstantSource.system(),
+        System::nanoTime,
+        interrupts,
+        terminal,
+        "root".equals(System.getProperty("user.name")));
+  }
+
+  public void connectTo(
+      @Nullable String host, @Nullable String ca, @Nullable String cert, @Nullable String key) {
+    this.host = host;
+    this.tlsCa = ca;
+    this.tlsCert = cert;
+    this.tlsKey = key;
+  }
+
+  /// Declares that the command runs in the resident client, without the user's working directory,
+  /// standard input and signals. A command that needs these then fails before it has any effect.
+  public void shareProcess() {
+    shared = true;
+  }
+
+  /// Whether the resident client could have run the command so far.
+  public boolean shareable() {
+    return shareable;
+  }
+
+  /// Keeps the command out of the resident client.
+  ///
+  /// @throws UsageException in the resident client
+  public void requireOwnProcess() {
+    shareable = false;
+    if (shared) {
+      throw new UsageException("needs a process of its own");
+    }
+  }
+
+  /// Standard output.
+  public PrintStream out() {
+    return out;
+  }
+
+  /// Prints a line to standard output. Control characters other than newlines and tabs are escaped.
+  public void println(String line) {
+    out.println(UserText.lines(line));
+  }
+
+  /// Prints a message to standard error, on one line whatever it quotes.
+  public void printError(String message) {
+    err.println(UserText.oneLine(message));
+  }
+
+  /// Prints a warning as [#printError] does.
+  public void warn(String warning) {
+    printError("Warning: " + warning);
+  }
+
+  /// Prints the warnings in an answer of the daemon.
+  public void warnOf(JsonElement answer) {
+    for (JsonElement warning : Json.array(answer, "Warnings")) {
+      warn(warning.getAsString());
+    }
+  }
+
+  /// Standard error.
+  public PrintStream err() {
+    return err;
+  }
+
+  /// The process's environment.
+  public Map<String, String> environment() {
+    return environment;
+  }
+
+  /// The wall-clock time.
+  public Instant now() {
+    return wall.instant();
+  }
+
+  /// The time zone for displayed times.
+  public ZoneId zone() {
+    String zone = environment.get("TZ");
+    if (zone != null && !zone.isEmpty()) {
+      try {
+        return ZoneId.of(zone);
+      } catch (java.time.DateTimeException unknown) {
+        // Like the C library, use UTC for an invalid zone.
+        return java.time.ZoneOffset.UTC;
+      }
+    }
+    return ZoneId.systemDefault();
+  }
+
+  /// Monotonic nanoseconds.
+  public long nanoTime() {
+    return nanoTime.getAsLong();
+  }
+
+  /// Waits that `^C` ends.
+  public Interrupts interrupts() {
+    return interrupts;
+  }
+
+  /// Whether standard output is a terminal.
+  public boolean terminal() {
+    return terminal;
+  }
+
+  /// Whether the user is root.
+  public boolean root() {
+    return root;
+  }
+
+  /// The value of `--host`, or null.
+  public @Nullable String host() {
+    return host;
+  }
+
+  /// The terminal's width in columns.
+  public int columns() {
+    try {
+      return Math.max(20, Integer.parseInt(environment.getOrDefault("COLUMNS", "")));
+    } catch (NumberFormatException unknown) {
+      return COLUMNS_DEFAULT;
+    }
+  }
+
+  /// The daemon's address.
+  ///
+  /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
+  public Endpoint endpoint() {
+    try {
+      return Endpoint.of(host, environment, root);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// The API address for a daemon started here. Never a socket of the local cluster.
+  ///
+  /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
+  public Endpoint ownEndpoint() {
+    try {
+      return Endpoint.ofDaemon(host, environment, root);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// The TLS files for the daemon; null for plain TCP.
+  ///
+  /// @throws UsageException if only some of them are given
+  public @Nullable TlsFiles tls() {
+    try {
+      return TlsFiles.of(tlsCa, tlsCert, tlsKey, environment);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// A new client for the daemon. It connects at the first call; the caller closes it.
+  public EngineClient client() {
+    return client(EngineClient.ANSWER_TIMEOUT_SECONDS);
+  }
+
+  /// As [#client()], with its own time limit.
+  ///
+  /// @param timeoutSeconds maximum time for an answer, from 1
+  public EngineClient client(int timeoutSeconds) {
+    Endpoint endpoint = endpoint();
+    if (!(endpoint instanceof Endpoint.Unix(String path) && path.startsWith("/"))) {
+      // The resident client has another working directory, and must hold no keys.
+      requireOwnProcess();
+    }
+    return new EngineClient(endpoint, tls(), timeoutSeconds);
+  }
+}

@@ -1,0 +1,48 @@
+package dev.skein.cli.framework;
+
+import dev.skein.cli.client.Query;
+import dev.skein.cli.value.KeyValue;
+import dev.skein.cli.value.Timestamp;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// The options shared by all listings.
+public final class Filters {
+  public static final Flag FILTER =
+      Flag.list("filter", 'f', "filter", "Show only what matches KEY=VALUE; can be repeated")
+          .reading(KeyValue::filter);
+  public static final Flag FORMAT =
+      Flag.string(
+          "format",
+          "string",
+          "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
+              + " for example '{{.ID}}\\t{{.Name}}'");
+  public static final Flag QUIET = Flag.bool("quiet", 'q', "Print only ids");
+  public static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not truncate the output");
+
+  private Filters() {}
+
+  /// The given filters: each key's values, in order.
+  public static Map<String, List<String>> of(Arguments arguments) {
+    Map<String, List<String>> filters = new LinkedHashMap<>();
+    for (KeyValue pair : arguments.all("filter", KeyValue.class)) {
+      filters.computeIfAbsent(pair.key(), key -> new ArrayList<>()).add(pair.value());
+    }
+    return filters;
+  }
+
+  /// Adds a time option to a request.
+  public static void time(CommandContext context, Arguments arguments, String flag, Query query) {
+    String text = arguments.text(flag);
+    if (text != null && !text.isEmpty()) {
+      try {
+        query.with(flag, Timestamp.parse(text, context.now(), context.zone()));
+      } catch (IllegalArgumentException e) {
+        throw new UsageException(
+            "invalid argument \"" + text + "\" for \"--" + flag + "\" flag: " + e.getMessage());
+      }
+    }
+  }
+}

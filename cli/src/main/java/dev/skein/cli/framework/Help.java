@@ -1,0 +1,110 @@
+package dev.skein.cli.framework;
+
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Help.Ansi;
+import picocli.CommandLine.Help.Column;
+import picocli.CommandLine.Help.Column.Overflow;
+import picocli.CommandLine.Help.TextTable;
+
+/// The commands' help in Docker's layout. picocli aligns and wraps it.
+public final class Help {
+  private static final int WIDTH = 90;
+  private static final int COLUMN_MAX = 40;
+
+  private Help() {}
+
+  public static String usage(List<String> path, Leaf leaf) {
+    return "Usage:  " + (String.join(" ", path) + " " + leaf.usage()).strip();
+  }
+
+  public static String group(List<String> path, Group group, List<Flag> flags) {
+    StringBuilder out = new StringBuilder();
+    out.append("Usage:  ").append(String.join(" ", path));
+    out.append(flags.isEmpty() ? " COMMAND\n\n" : " [OPTIONS] COMMAND\n\n");
+    out.append(group.description()).append("\n\nCommands:\n");
+    List<String[]> rows = new ArrayList<>();
+    for (Entry entry : group.entries()) {
+      rows.add(new String[] {entry.name(), entry.summary()});
+    }
+    columns(rows, out);
+    options(flags, out);
+    if (!flags.isEmpty()) {
+      out.append(
+          """
+
+          Environment:
+            SKEIN_HOST        Daemon to talk to, when --host is not given
+            SKEIN_CERT_PATH   Directory with ca.pem, cert.pem and key.pem for tcp:// hosts
+
+          Exit codes:
+            0    It was done
+            1    The daemon refused, or the work failed
+            2    The command line is wrong
+            124  The answer was lost: it may have been done
+            125  The daemon can't be reached
+          """);
+    }
+    out.append("\nRun '").append(String.join(" ", path));
+    out.append(" COMMAND --help' for more about a command.\n");
+    return out.toString();
+  }
+
+  public static String leaf(List<String> path, Leaf leaf) {
+    StringBuilder out = new StringBuilder();
+    out.append(usage(path, leaf)).append("\n\n");
+    TextTable text = table(new Column(WIDTH, 0, Overflow.WRAP));
+    text.addRowValues(leaf.description());
+    out.append(text);
+    options(leaf.flags(), out);
+    if (!leaf.examples().isEmpty()) {
+      out.append("\nExamples:\n");
+      leaf.examples().forEach(example -> out.append("  ").append(example).append('\n'));
+    }
+    return out.toString();
+  }
+
+  private static void options(List<Flag> flags, StringBuilder out) {
+    if (flags.isEmpty()) {
+      return;
+    }
+    out.append("\nOptions:\n");
+    List<String[]> rows = new ArrayList<>();
+    for (Flag flag : flags) {
+      String label =
+          (flag.shorthand() == 0 ? "    " : "") + (flag.label() + " " + flag.type()).strip();
+      rows.add(new String[] {label, description(flag)});
+    }
+    columns(rows, out);
+  }
+
+  private static String description(Flag flag) {
+    StringBuilder text = new StringBuilder(flag.description());
+    if (!flag.choices().isEmpty()) {
+      text.append(" (").append(String.join(", ", flag.choices())).append(')');
+    }
+    if (!flag.fallback().isEmpty()) {
+      text.append(" (default ").append(flag.fallback()).append(')');
+    }
+    return text.toString();
+  }
+
+  private static void columns(List<String[]> rows, StringBuilder out) {
+    int left =
+        Math.min(COLUMN_MAX, rows.stream().mapToInt(row -> row[0].length()).max().orElse(0)) + 2;
+    TextTable table =
+        table(new Column(left, 2, Overflow.SPAN), new Column(WIDTH - left, 3, Overflow.WRAP));
+    rows.forEach(table::addRowValues);
+    out.append(table);
+  }
+
+  private static TextTable table(Column... columns) {
+    TextTable table = TextTable.forColumns(CommandLine.Help.defaultColorScheme(Ansi.OFF), columns);
+    table.indentWrappedLines = 0;
+    return table;
+  }
+}

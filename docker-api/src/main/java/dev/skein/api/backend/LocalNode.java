@@ -1,0 +1,75 @@
+package dev.skein.api.backend;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.JoinRequest;
+import dev.skein.proto.v1.LocalNodeInfo;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
+import dev.skein.state.ClusterState;
+import io.grpc.Channel;
+import org.jspecify.annotations.Nullable;
+
+/// The daemon's node as the API uses it, in or out of a swarm.
+///
+/// Called from many virtual threads at once. `info`, `description` and `replica` answer from memory
+/// without blocking. The others block until done and throw {@link ApiException} with a message for
+/// the user.
+public interface LocalNode {
+  /// This node's present state in the swarm.
+  LocalNodeInfo info();
+
+  /// This machine's host name, platform, resources, version and capabilities.
+  NodeDescription description();
+
+  /// A manager's own copy of the replicated state, which may lag the leader's. Null unless this
+  /// node is a manager.
+  @Nullable ClusterState replica();
+
+  /// Checks this node and its swarm.
+  NodeSupport support();
+
+  /// The way to this node's own services: its containers, images and volumes. Null while they don't
+  /// run: outside a swarm, until their first use.
+  default @Nullable Channel local() {
+    return null;
+  }
+
+  /// Like [#local], but starts the services if it can, and refuses with 503 if it can't.
+  default Channel requireLocal() {
+    var local = local();
+    if (local == null) {
+      throw ApiException.unavailable(
+          "This node is joining or leaving a swarm, or shutting down. Try again in a moment.");
+    }
+    return local;
+  }
+
+  /// Makes this node the first manager of a new swarm (or, with `force_new_cluster`, the only
+  /// manager of its old one) and returns its node id. 503 if it is already a member.
+  String init(InitRequest request) throws InterruptedException;
+
+  /// Joins a swarm and returns once joined. 503 if it is already a member or no manager answers,
+  /// 500 for a malformed token, 400 for a wrong secret.
+  void join(JoinRequest request) throws InterruptedException;
+
+  /// Makes this node the only manager of a backup's swarm and returns its node id. 503 if it is
+  /// already a member, 409 if a
+  /// manager of that swarm still runs.
+  String restore(RestoreRequest request, Backup backup) throws InterruptedException;
+
+  /// Connects this member to its swarm's manager at `host[:port]`; its tasks keep running. 403 if
+  /// that refuses it, 503 outside a swarm or without an answer.
+  void rejoin(String manager) throws InterruptedException;
+
+  /// Leaves the swarm. 503 outside a swarm, or on a manager without `force`.
+  void leave(boolean force) throws InterruptedException;
+
+  /// Unlocks and starts this manager if it is locked. 400 for a malformed key, 401 for a wrong one.
+  void unlock(String key) throws InterruptedException;
+
+  /// Returns once a restart of this manager would ask for this key, or for none if it is empty. 504
+  /// if that takes too long.
+  void awaitUnlockKey(String key);
+}

@@ -1,0 +1,47 @@
+package dev.skein.api.operation;
+
+import static dev.skein.api.http.ApiException.badRequest;
+
+import dev.skein.model.UntilFilter;
+import dev.skein.proto.v1.Filter;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.Predicate;
+
+/// What the filters of containers and networks have in common.
+public final class FilterValues {
+  private FilterValues() {}
+
+  /// Matches what passes all filters: any value of each, but every label.
+  public static <T> Predicate<T> combined(
+      List<Filter> filters, BiFunction<String, String, Predicate<T>> one) {
+    Predicate<T> all = _ -> true;
+    for (var filter : filters) {
+      var values =
+          filter.getValuesList().stream().map(value -> one.apply(filter.getName(), value)).toList();
+      all =
+          all.and(
+              filter.getName().startsWith("label")
+                  ? item -> values.stream().allMatch(value -> value.test(item))
+                  : item -> values.stream().anyMatch(value -> value.test(item)));
+    }
+    return all;
+  }
+
+  /// Whether the labels have `KEY` or `KEY=VALUE`.
+  public static boolean hasLabel(Map<String, String> labels, String wanted) {
+    var parts = wanted.split("=", 2);
+    return parts.length == 1 ? labels.containsKey(wanted) : parts[1].equals(labels.get(parts[0]));
+  }
+
+  /// The value of `until`: a time, or an age before now.
+  public static Instant moment(String text, Instant now) {
+    try {
+      return UntilFilter.parse(text, now);
+    } catch (IllegalArgumentException e) {
+      throw badRequest(String.valueOf(e.getMessage()));
+    }
+  }
+}

@@ -1,0 +1,118 @@
+package dev.skein.api.route.service;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.api.operation.Queries;
+import dev.skein.api.route.log.LogStream;
+import dev.skein.proto.v1.GetRequest;
+import dev.skein.proto.v1.GetResponse;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Task;
+import io.grpc.StatusException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// `/tasks`: the services' present and past tasks.
+public final class TaskRoutes {
+  private static final Logger LOG = LoggerFactory.getLogger(TaskRoutes.class);
+  private static final String UP_TO_DATE = "_up-to-date";
+
+  private static final List<String> INSPECT_CONTAINER = List.of("containers", "{id}", "json");
+
+  /// A container can be inspected without a leader; its task is waited for this long.
+  private static final int TASK_SECONDS = 3;
+
+  private final ControlClient control;
+  private final LocalNode node;
+
+  public TaskRoutes(ControlClient control, LocalNode node) {
+    this.control = control;
+    this.node = node;
+  }
+
+  public List<Route> routes() {
+    var logs = new LogStream(control, ObjectKind.OBJECT_KIND_TASK);
+    return List.of(
+        Route.of("GET", "/tasks", this::list),
+        Route.of("GET", "/tasks/{id}", this::inspect),
+        Route.of("GET", "/tasks/{id}/logs", logs::handle));
+  }
+
+  private Response list(Request request) throws StatusException, InterruptedException {
+    var filters = Queries.filters(request);
+    var found = control.list(ObjectKind.OBJECT_KIND_TASK, filters, false);
+    var isFollowing = filters.stream().anyMatch(filter -> filter.getName().equals(UP_TO_DATE));
+    var discovery = new Discovery(request, control, node);
+    var tasks = new JsonArray();
+    for (var i = 0; i < found.getObjectsCount(); i++) {
+      var task = found.getObjects(i).getTask();
+      tasks.add(
+          Views.task(
+              isFollowing ? slotFromZero(task) : task,
+              found.getTaskDetails(i),
+              discovery.ports(task)));
+    }
+    return Response.json(tasks).at(found.getIndex());
+  }
+
+  /// Job slots start at 1 here but at 0 in SwarmKit. Docker's client follows a new job with this
+  /// filter, and would wait for slot 0 forever.
+  private static Task slotFromZero(Task task) {
+    return task.hasJobIteration() && task.getSlot() > 0
+        ? task.toBuilder().setSlot(task.getSlot() - 1).build()
+        : task;
+  }
+
+  private Response inspect(Request request) throws StatusException {
+    var found = control.get(ObjectKind.OBJECT_KIND_TASK, request.parameter("id"));
+    return Response.json(view(request, found)).at(found.getIndex());
+  }
+
+  private JsonObject view(Request request, GetResponse found) {
+    var task = found.getObject().getTask();
+    return Views.task(
+        task, found.getTaskDetail(), new Discovery(request, control, node).ports(task));
+  }
+
+  /// Makes the route that inspects a container show its task's fields too; returns other routes
+  /// unchanged. A task's container has the task's id, and `docker inspect ID` asks for a container
+  /// first, with the same request as `docker exec ID`.
+  public Route withTask(Route route) {
+    if (!route.segments().equals(INSPECT_CONTAINER)) {
+      return route;
+    }
+    return new Route(
+        route.method(),
+        route.segments(),
+        request -> {
+          var answer = route.handler().handle(request);
+          if (answer instanceof Response.Json(var _, JsonObject container)) {
+            addTask(request, container);
+          }
+          return answer;
+        });
+  }
+
+  private void addTask(Request request, JsonObject container) {
+    var id = container.get("Id").getAsString();
+    var replica = node.replica();
+    if (replica == null || replica.task(id) == null || !id.startsWith(request.parameter("id"))) {
+      return;
+    }
+    try {
+      var asked = GetRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_TASK).setRef(id);
+      var found =
+          control.call().withDeadlineAfter(TASK_SECONDS, TimeUnit.SECONDS).get(asked.build());
+      view(request, found).asMap().forEach(container.asMap()::putIfAbsent);
+    } catch (StatusException e) {
+      LOG.debug("container {} is shown without its task: {}", id, e.getStatus());
+    }
+  }
+}

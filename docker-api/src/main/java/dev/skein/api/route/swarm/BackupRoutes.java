@@ -1,0 +1,157 @@
+package dev.skein.api.route.swarm;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.http.ApiException.unavailable;
+
+import com.google.gson.JsonObject;
+import com.google.protobuf.ByteString;
+import dev.skein.api.backend.ByteStreams;
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Failures;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.Queries;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.BackupRequest;
+import dev.skein.proto.v1.LocalNodeState;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RejoinRequest;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
+import dev.skein.state.ClusterState;
+import dev.skein.state.seal.Passphrase;
+import io.grpc.StatusException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+
+/// Backup and restore. A backup may exceed the limit of a request's body, so the client sends it on
+/// the upgraded connection; the answer there is one JSON object, with only a `message` after a
+/// failure.
+public final class BackupRoutes {
+  private static final Duration REJOIN_WITHIN_MAX = Duration.ofHours(24);
+  private static final Duration LOOK_AGAIN = Duration.ofMillis(20);
+  private static final int LOOKS_MAX = 500;
+
+  private final ControlClient control;
+  private final LocalNode node;
+  private final InstantSource clock;
+
+  public BackupRoutes(ControlClient control, LocalNode node, InstantSource clock) {
+    this.control = control;
+    this.node = node;
+    this.clock = clock;
+  }
+
+  public List<Route> routes() {
+    return List.of(
+        Route.of("POST", "/skein/v1/swarm/backup", this::backup),
+        Route.of("POST", "/skein/v1/swarm/backup/inspect", BackupRoutes::inspect),
+        Route.of("POST", "/skein/v1/swarm/restore", this::restore),
+        Route.of("POST", "/skein/v1/swarm/rejoin", this::rejoin));
+  }
+
+  private Response backup(Request request) {
+    var passphrase =
+        passphrase(Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), true);
+    var backup = Backup.of(latest(), clock.instant());
+    return new Response.Stream(
+            "application/octet-stream",
+            sink -> backup.write(ByteStreams.of(sink), passphrase, new SecureRandom()))
+        .at(backup.info().getIndex());
+  }
+
+  /// This manager's own copy, once it has every acknowledged change. The passphrase thus never
+  /// leaves this node.
+  private ClusterState latest() {
+    long index;
+    try {
+      index = control.get(ObjectKind.OBJECT_KIND_CLUSTER, "").getIndex();
+    } catch (StatusException e) {
+      // No outcome is in doubt, although the request is a POST.
+      throw unavailable(Failures.message(e.getStatus()));
+    }
+    for (var looks = 0; looks < LOOKS_MAX; looks++) {
+      var state = node.replica();
+      if (state != null && state.index() >= index) {
+        return state;
+      }
+      LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+    }
+    throw unavailable("this manager is behind the leader: try again, or use another manager");
+  }
+
+  private static Response inspect(Request request) {
+    var passphrase =
+        passphrase(
+            Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), false);
+    return receive(file -> ProtoJson.toJson(Backup.verify(file, passphrase)));
+  }
+
+  private Response restore(Request request) {
+    var restore = Queries.body(request, RestoreRequest.getDefaultInstance());
+    var passphrase = passphrase(restore.getPassphrase(), false);
+    var wait = Times.duration(restore.getRejoinWithin());
+    if (wait.isNegative() || wait.compareTo(REJOIN_WITHIN_MAX) > 0) {
+      throw badRequest(
+          "the time to rejoin must be from 0s to " + REJOIN_WITHIN_MAX.toHours() + "h");
+    }
+    // Before the file is read: a manager may have no memory for a second state.
+    if (node.info().getLocalNodeState() != LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
+      throw unavailable(
+          "This node is already part of a swarm. Restore on another node, or run \"skein swarm"
+              + " leave\" first.");
+    }
+    return receive(
+        file -> {
+          var backup = Backup.read(file, passphrase);
+          var json = ProtoJson.toJson(backup.info());
+          json.addProperty("NodeID", node.restore(restore, backup));
+          return json;
+        });
+  }
+
+  private Response rejoin(Request request) throws InterruptedException {
+    var address = Queries.body(request, RejoinRequest.getDefaultInstance()).getRemoteAddr();
+    if (address.isEmpty()) {
+      throw badRequest("RemoteAddr is empty: give the address of a manager, as in 10.0.0.1:2377");
+    }
+    node.rejoin(address);
+    return new Response.Empty(200);
+  }
+
+  private static Passphrase passphrase(ByteString given, boolean isNew) {
+    try {
+      return isNew ? new Passphrase(given.toByteArray()) : Passphrase.existing(given.toByteArray());
+    } catch (IOException e) {
+      throw badRequest(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private interface Receiver {
+    JsonObject read(InputStream file) throws IOException, InterruptedException;
+  }
+
+  private static Response receive(Receiver receiver) {
+    return new Response.Upgraded(
+        "application/json",
+        (source, sink) -> {
+          var answer = new JsonObject();
+          try {
+            answer = receiver.read(ByteStreams.of(source));
+          } catch (IOException | ApiException e) {
+            answer.addProperty("message", String.valueOf(e.getMessage()));
+          }
+          sink.write((answer + "\n").getBytes(StandardCharsets.UTF_8));
+        });
+  }
+}

@@ -1,0 +1,102 @@
+package dev.skein.host.file;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.zip.CRC32C;
+
+/// A small file that detects damage: a header with format, length and checksum, then the content.
+/// Writes replace the whole file, so a reader finds the old or the new content, never a mix.
+public final class CheckedFile {
+
+  /// Larger files are not written and not read.
+  public static final int BYTES_MAX = 64 << 20;
+
+  /// Task environments may hold secrets.
+  private static final Set<PosixFilePermission> OWNER_ONLY =
+      PosixFilePermissions.fromString("rw-------");
+
+  private static final int MAGIC = 0x534b4a31;
+  private static final int HEADER = 4 + 4 + 8;
+
+  private CheckedFile() {}
+
+  /// Replaces the file. Sets aside anything else in its place.
+  ///
+  /// @param durable whether the file must survive a power failure, and not only the daemon's death
+  public static void write(Path file, byte[] content, boolean durable) throws IOException {
+    if (content.length > BYTES_MAX) {
+      throw new IOException(
+          "%s would have %d bytes; the limit is %d".formatted(file, content.length, BYTES_MAX));
+    }
+    var buffer = ByteBuffer.allocate(HEADER + content.length);
+    buffer.putInt(MAGIC).putInt(content.length).putLong(checksum(content)).put(content).flip();
+    var fresh = file.resolveSibling(file.getFileName() + ".new");
+    SetAside.unlessFile(file);
+    // An interrupted write may have left this file.
+    FileTree.delete(fresh);
+    try (var channel =
+        FileChannel.open(
+            fresh,
+            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+            PosixFilePermissions.asFileAttribute(OWNER_ONLY))) {
+      while (buffer.hasRemaining()) {
+        channel.write(buffer);
+      }
+      if (durable) {
+        channel.force(true);
+      }
+    }
+    Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    if (durable) {
+      try (var directory = FileChannel.open(file.toAbsolutePath().getParent())) {
+        directory.force(true);
+      }
+    }
+  }
+
+  /// Reads the file.
+  ///
+  /// @throws IOException if it can't be read or is damaged, with the reason
+  public static byte[] read(Path file) throws IOException {
+    if (Files.exists(file) && !Files.isRegularFile(file)) {
+      throw new IOException(file + " is not a file");
+    }
+    if (Files.size(file) > BYTES_MAX + HEADER) {
+      throw new IOException("%s has %d bytes".formatted(file, Files.size(file)));
+    }
+    var all = Files.readAllBytes(file);
+    if (all.length < HEADER) {
+      throw new IOException("%s has only %d bytes".formatted(file, all.length));
+    }
+    var buffer = ByteBuffer.wrap(all);
+    if (buffer.getInt() != MAGIC) {
+      throw new IOException(file + " does not begin as it should");
+    }
+    var length = buffer.getInt();
+    var expected = buffer.getLong();
+    if (length != all.length - HEADER) {
+      throw new IOException(
+          "%s says %d bytes and has %d".formatted(file, length, all.length - HEADER));
+    }
+    var content = Arrays.copyOfRange(all, HEADER, all.length);
+    if (checksum(content) != expected) {
+      throw new IOException(file + " does not match its checksum");
+    }
+    return content;
+  }
+
+  private static long checksum(byte[] content) {
+    var crc = new CRC32C();
+    crc.update(content);
+    return crc.getValue();
+  }
+}

@@ -1,0 +1,111 @@
+package dev.skein.host.file;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.jspecify.annotations.Nullable;
+
+/// A file, or a directory with its content.
+public final class FileTree {
+
+  private static final String PRIVATE_DIRECTORY = "rwx------";
+  private static final int DELETE_ATTEMPTS = 10;
+
+  private FileTree() {}
+
+  /// Deletes the file or directory without following links. Does nothing when there is none. Tries
+  /// again when somebody wrote a last file into it meanwhile.
+  ///
+  /// @throws IOException before it deletes anything, if something is mounted at or below the path
+  public static void delete(Path path) throws IOException {
+    requireNoMount(path);
+    for (var left = DELETE_ATTEMPTS; ; left--) {
+      try {
+        deleteOnce(path);
+        return;
+      } catch (DirectoryNotEmptyException e) {
+        if (left == 1) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /// Throws if something is mounted at or below a directory. Passes files, links and missing paths.
+  public static void requireNoMount(Path path) throws IOException {
+    if (!Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    // Unlike toRealPath, this works when another thread has just deleted the directory.
+    var inside = path.toFile().getCanonicalPath() + "/";
+    // Device numbers would not show a bind mount of the same file system.
+    var mounts =
+        new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8);
+    for (var mount : mounts.strip().split("\n", -1)) {
+      // The kernel writes spaces and backslashes as octal escapes.
+      var point = mount.split(" ", -1)[1].translateEscapes();
+      if ((point + "/").startsWith(inside)) {
+        throw new IOException("cannot remove %s: unmount %s first".formatted(path, point));
+      }
+    }
+  }
+
+  private static void deleteOnce(Path path) throws IOException {
+    if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    Files.walkFileTree(
+        path,
+        new SimpleFileVisitor<>() {
+          @Override
+          public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes)
+              throws IOException {
+            if (!isUsable(directory)) {
+              Files.setPosixFilePermissions(
+                  directory, PosixFilePermissions.fromString(PRIVATE_DIRECTORY));
+            }
+            return FileVisitResult.CONTINUE;
+          }
+
+          @Override
+          public FileVisitResult visitFile(Path file, BasicFileAttributes attributes)
+              throws IOException {
+            Files.deleteIfExists(file);
+            return FileVisitResult.CONTINUE;
+          }
+
+          @Override
+          public FileVisitResult visitFileFailed(Path file, IOException e) throws IOException {
+            if (e instanceof NoSuchFileException) {
+              return FileVisitResult.CONTINUE; // Its owner was faster.
+            }
+            throw e;
+          }
+
+          @Override
+          public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException e)
+              throws IOException {
+            if (e != null) {
+              throw e;
+            }
+            Files.deleteIfExists(directory);
+            return FileVisitResult.CONTINUE;
+          }
+        });
+  }
+
+  /// Whether this process may list the directory and change its content.
+  static boolean isUsable(Path directory) {
+    return Files.isWritable(directory)
+        && Files.isExecutable(directory)
+        && Files.isReadable(directory);
+  }
+}

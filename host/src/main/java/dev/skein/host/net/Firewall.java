@@ -1,0 +1,165 @@
+package dev.skein.host.net;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import dev.skein.host.process.Programs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Lets the traffic of our links pass other programs' forward chains. A packet must pass every
+/// table, so a rule in our own can't overrule Docker's `FORWARD DROP` or firewalld. Our two rules
+/// go to the end of such a chain, where the administrator's rules come first.
+///
+/// Since version 2.2 firewalld lets nobody else write its table. Our links then join its zone
+/// `trusted`, until its next reload.
+public final class Firewall {
+
+  private static final String OUR_TABLES = "skein_";
+  private static final String LEGACY = "iptables-legacy";
+  private static final Path LEGACY_TABLES = Path.of("/proc/thread-self/net/ip_tables_names");
+
+  /// Its chain accepts by policy, but ends with a rule that rejects.
+  private static final String FIREWALLD = "inet firewalld filter_FORWARD";
+
+  private Firewall() {}
+
+  /// Accepts what is forwarded from and to the links whose names start with a prefix. Changes
+  /// nothing where that is so already; call it again to follow a firewall's reload.
+  public static void open(Namespace host, String prefix) throws IOException {
+    forEachChain(host, true, chain -> open(host, chain, prefix));
+    var legacy = legacyRules(host);
+    for (var side : List.of("-i", "-o")) {
+      if (legacy.contains("-P FORWARD DROP")
+          && !legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
+        host.run(LEGACY, "-w", "-A", "FORWARD", side, prefix + "+", "-j", "ACCEPT");
+      }
+    }
+  }
+
+  private static void open(Namespace host, String chain, String prefix) throws IOException {
+    if (!handles(host, chain, prefix).isEmpty()) {
+      return;
+    }
+    if (chain.equals(FIREWALLD)) {
+      openFirewalld(host, prefix);
+    } else {
+      accept(host, "add rule " + chain, prefix);
+    }
+  }
+
+  private static void accept(Namespace host, String command, String prefix) throws IOException {
+    var rest = "\"%s*\" counter accept %s\n".formatted(prefix, comment(prefix));
+    host.nft(command + " iifname " + rest + command + " oifname " + rest);
+  }
+
+  private static void openFirewalld(Namespace host, String prefix) throws IOException {
+    // The administrator may have chosen another zone.
+    if (zoneRules(host, prefix).isEmpty()) {
+      try {
+        accept(host, "insert rule " + FIREWALLD, prefix);
+      } catch (IOException e) {
+        if (!String.valueOf(e.getMessage()).contains("not permitted")) {
+          throw e;
+        }
+        host.run("firewall-cmd", "--zone=trusted", "--add-interface=" + prefix + "+");
+      }
+    }
+  }
+
+  /// Reads the rules that bind the links to a zone, because `firewall-cmd` is slow to start.
+  private static List<String> zoneRules(Namespace host, String prefix) throws IOException {
+    return host.run("nft", "list table inet firewalld")
+        .lines()
+        .filter(line -> line.contains("iifname \"" + prefix + "*\""))
+        .toList();
+  }
+
+  /// Undoes [#open].
+  public static void close(Namespace host, String prefix) throws IOException {
+    forEachChain(host, false, chain -> close(host, chain, prefix));
+    var legacy = legacyRules(host);
+    for (var side : List.of("-i", "-o")) {
+      if (legacy.contains(side + " " + prefix + "+ -j ACCEPT")) {
+        host.run(LEGACY, "-w", "-D", "FORWARD", side, prefix + "+", "-j", "ACCEPT");
+      }
+    }
+  }
+
+  private static void close(Namespace host, String chain, String prefix) throws IOException {
+    for (var handle : handles(host, chain, prefix)) {
+      host.nft("delete rule " + chain + " handle " + handle);
+    }
+    if (chain.equals(FIREWALLD)
+        && zoneRules(host, prefix).stream().anyMatch(rule -> rule.endsWith("filter_IN_trusted"))) {
+      host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
+    }
+  }
+
+  private interface ChainChange {
+    void apply(String chain) throws IOException;
+  }
+
+  /// Changes each forward chain. A chain's owner may delete it at any moment; a deleted chain
+  /// neither drops packets nor holds our rules, so that is no error.
+  private static void forEachChain(Namespace host, boolean closedOnly, ChainChange change)
+      throws IOException {
+    for (var chain : forwardChains(host, closedOnly)) {
+      try {
+        change.apply(chain);
+      } catch (IOException e) {
+        if (forwardChains(host, closedOnly).contains(chain)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /// The chains of other programs, each as `FAMILY TABLE CHAIN`.
+  private static List<String> forwardChains(Namespace host, boolean closedOnly) throws IOException {
+    var chains = new ArrayList<String>();
+    var listing = JsonParser.parseString(host.run("nft", "-j", "list", "chains"));
+    for (var element : listing.getAsJsonObject().getAsJsonArray("nftables")) {
+      var chain = element.getAsJsonObject().getAsJsonObject("chain");
+      if (chain != null
+          && text(chain, "hook").equals("forward")
+          && !text(chain, "table").startsWith(OUR_TABLES)) {
+        var name =
+            String.join(" ", text(chain, "family"), text(chain, "table"), text(chain, "name"));
+        var closed = text(chain, "policy").equals("drop") || name.equals(FIREWALLD);
+        if (name.matches("(ip|inet)( [\\w.-]+){2}") && (closed || !closedOnly)) {
+          chains.add(name);
+        }
+      }
+    }
+    return chains;
+  }
+
+  private static String text(JsonObject object, String member) {
+    return object.has(member) ? object.get(member).getAsString() : "";
+  }
+
+  private static List<String> handles(Namespace host, String chain, String prefix)
+      throws IOException {
+    return host.run("nft", "-a", "list chain " + chain)
+        .lines()
+        .filter(line -> line.contains(comment(prefix)))
+        .map(line -> line.substring(line.lastIndexOf(' ') + 1))
+        .toList();
+  }
+
+  private static String comment(String prefix) {
+    return "comment \"skein " + prefix + "\"";
+  }
+
+  private static String legacyRules(Namespace host) throws IOException {
+    var used =
+        host.call(
+            () ->
+                Files.exists(LEGACY_TABLES)
+                    && Files.readAllLines(LEGACY_TABLES).contains("filter"));
+    return used && Programs.find(LEGACY).isPresent() ? host.run(LEGACY, "-w", "-S", "FORWARD") : "";
+  }
+}

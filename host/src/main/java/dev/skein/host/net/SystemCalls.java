@@ -1,0 +1,183 @@
+package dev.skein.host.net;
+
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/// The system calls for network namespaces and netlink, which the JDK lacks. They act on the
+/// calling thread.
+final class SystemCalls {
+
+  private static final long CLONE_NEWNET = 0x40000000;
+  private static final long O_RDONLY_CLOEXEC = 0x80000;
+  private static final long MS_BIND = 0x1000;
+  private static final long MNT_DETACH_NOFOLLOW = 0x2 | 0x8;
+  private static final long AF_NETLINK = 16;
+  private static final long SOCK_RAW_CLOEXEC = 0x3 | 0x80000;
+  private static final long SOL_SOCKET = 1;
+  private static final long SO_SNDBUF = 7;
+  private static final long SO_SNDBUFFORCE = 32;
+  private static final long MSG_DONTWAIT = 0x40;
+  private static final int EAGAIN = 11;
+  private static final int ENOBUFS = 105;
+
+  /// Netlink cuts listings to this size. Only errors are longer: they repeat the request.
+  private static final int DATAGRAM_BYTES = 8192;
+
+  private static final Map<String, MemorySegment> FUNCTIONS = new ConcurrentHashMap<>();
+  private static final long ERRNO =
+      Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
+
+  /// Calls any of them: 64-bit Linux passes five numbers or pointers in registers, and a function
+  /// ignores those that it does not need.
+  @SuppressWarnings("restricted") // Calling C functions is what this class is for.
+  private static final MethodHandle FUNCTION =
+      Linker.nativeLinker()
+          .downcallHandle(
+              FunctionDescriptor.of(
+                  JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
+              Linker.Option.captureCallState("errno"));
+
+  private SystemCalls() {}
+
+  /// Moves the thread into a new namespace.
+  static void unshare() throws IOException {
+    call("unshare", CLONE_NEWNET);
+  }
+
+  /// Keeps the thread's namespace alive in an existing file.
+  static void pin(Path file) throws IOException {
+    call("mount", "/proc/thread-self/ns/net", file, "none", MS_BIND);
+  }
+
+  static void unpin(Path file) throws IOException {
+    call("umount2", file, MNT_DETACH_NOFOLLOW);
+  }
+
+  /// Moves the thread into a pinned namespace.
+  static void enter(Path file) throws IOException {
+    var descriptor = open(file);
+    try {
+      enter(descriptor);
+    } finally {
+      close(descriptor);
+    }
+  }
+
+  static void enter(int descriptor) throws IOException {
+    call("setns", descriptor, CLONE_NEWNET);
+  }
+
+  static int open(Path file) throws IOException {
+    return call("open", file, O_RDONLY_CLOEXEC);
+  }
+
+  static void close(int descriptor) throws IOException {
+    call("close", descriptor);
+  }
+
+  static int netlinkSocket(int protocol) throws IOException {
+    return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, protocol);
+  }
+
+  /// In a user namespace the size stays within `net.core.wmem_max`.
+  static void setSendBuffer(int socket, int bytes) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var size = arena.allocateFrom(JAVA_INT, bytes).address();
+      if (attempt("setsockopt", socket, SOL_SOCKET, SO_SNDBUFFORCE, size, Integer.BYTES) < 0) {
+        call("setsockopt", socket, SOL_SOCKET, SO_SNDBUF, size, Integer.BYTES);
+      }
+    }
+  }
+
+  /// Sends a datagram and returns all that have arrived by then.
+  static List<byte[]> exchange(int socket, byte[] request) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      call("send", socket, arena.allocateFrom(JAVA_BYTE, request).address(), request.length);
+      var buffer = arena.allocate(DATAGRAM_BYTES);
+      var answers = new ArrayList<byte[]>();
+      var overflowed = false;
+      int result;
+      while ((result = attempt("recv", socket, buffer.address(), DATAGRAM_BYTES, MSG_DONTWAIT))
+          != -EAGAIN) {
+        if (result >= 0) {
+          answers.add(buffer.asSlice(0, result).toArray(JAVA_BYTE));
+        } else if (result == -ENOBUFS && !overflowed) {
+          // A batch had very many errors. The first ones follow.
+          overflowed = true;
+        } else {
+          throw failure("recv", -result);
+        }
+      }
+      if (overflowed && answers.isEmpty()) {
+        throw failure("recv", ENOBUFS);
+      }
+      return answers;
+    }
+  }
+
+  static IOException failure(String what, int errno) {
+    var reason =
+        switch (errno) {
+          case 1 -> "operation not permitted";
+          case 2 -> "no such file";
+          case 12 -> "out of memory";
+          case 13 -> "permission denied";
+          case 17 -> "it exists already";
+          case 19 -> "no such link";
+          case 22 -> "invalid argument";
+          case 24 -> "too many open files";
+          case 54 -> "the bridge has no free port";
+          default -> "errno " + errno;
+        };
+    return new IOException(what + ": " + reason);
+  }
+
+  private static int call(String name, Object... arguments) throws IOException {
+    var result = attempt(name, arguments);
+    if (result < 0) {
+      throw failure("%s(%s)".formatted(name, arguments[0]), -result);
+    }
+    return result;
+  }
+
+  /// Returns the result, or the negative `errno`.
+  ///
+  /// @param arguments numbers, or objects that are passed as C strings
+  private static int attempt(String name, Object... arguments) {
+    try (var arena = Arena.ofConfined()) {
+      var words = new long[5];
+      for (var i = 0; i < arguments.length; i++) {
+        words[i] =
+            arguments[i] instanceof Number number
+                ? number.longValue()
+                : arena.allocateFrom(arguments[i].toString()).address();
+      }
+      var function =
+          FUNCTIONS.computeIfAbsent(name, Linker.nativeLinker().defaultLookup()::findOrThrow);
+      var state = arena.allocate(Linker.Option.captureStateLayout());
+      var result =
+          (int)
+              FUNCTION.invokeExact(
+                  function, state, words[0], words[1], words[2], words[3], words[4]);
+      return result < 0 ? -state.get(JAVA_INT, ERRNO) : result;
+    } catch (RuntimeException | Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IllegalStateException("a C function threw", e);
+    }
+  }
+}

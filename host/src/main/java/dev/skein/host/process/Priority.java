@@ -1,0 +1,97 @@
+package dev.skein.host.process;
+
+import dev.skein.host.libc.Linux;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The daemon's share of a busy processor. Tasks may take all that is left, but a leader that gets
+/// no time for its heartbeats loses its place. The same goes for memory: see [OomScore].
+/// Thread-safe.
+public final class Priority {
+
+  /// The weight of nine ordinary threads, by the kernel's table `sched_prio_to_weight`.
+  private static final int FIRST = -10;
+
+  private static final int ORDINARY = 0;
+
+  private static final Logger LOG = LoggerFactory.getLogger(Priority.class);
+
+  /// A process has the priority of the thread that starts it.
+  private static final ExecutorService STARTERS =
+      Executors.newCachedThreadPool(
+          work ->
+              Thread.ofPlatform()
+                  .daemon()
+                  .name("process-starter")
+                  .unstarted(
+                      () -> {
+                        set(0, ORDINARY);
+                        work.run();
+                      }));
+
+  private static volatile boolean raised;
+
+  private Priority() {}
+
+  /// Puts this process first: all its threads, and all that they start. Only root may; for others,
+  /// and where the administrator has chosen a priority, nothing changes.
+  public static void raise() {
+    OomScore.OWN.protect();
+    try (var threads = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
+      if (ProcFs.stat(ProcessHandle.current().pid()).map(ProcessStat::nice).orElse(1) != ORDINARY) {
+        return;
+      }
+      for (var thread : threads) {
+        raised |= set(Integer.parseInt(String.valueOf(thread.getFileName())), FIRST);
+      }
+    } catch (IOException e) {
+      LOG.debug("the daemon has the priority of its tasks", e);
+    }
+  }
+
+  /// Starts a process of ordinary priority, which the kernel does not spare when memory runs out.
+  public static Process start(ProcessBuilder builder) throws IOException {
+    builder.command(OomScore.OWN.unprotected(builder.command()));
+    if (!raised) {
+      return builder.start();
+    }
+    try {
+      // Not to be interrupted: nobody would know of the process.
+      return CompletableFuture.supplyAsync(
+              () -> {
+                try {
+                  return builder.start();
+                } catch (IOException e) {
+                  throw new UncheckedIOException(e);
+                }
+              },
+              STARTERS)
+          .join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof UncheckedIOException io ? io.getCause() : new IOException(e);
+    }
+  }
+
+  /// @param thread its number, 0 for the calling one
+  private static boolean set(int thread, int nice) {
+    try {
+      var linux = Linux.available();
+      if (linux.isPresent()) {
+        linux.get().setPriority(thread, nice);
+        return true;
+      }
+    } catch (IOException e) {
+      // A thread that has ended, or no right.
+      LOG.debug("thread {} keeps its priority", thread, e);
+    }
+    return false;
+  }
+}

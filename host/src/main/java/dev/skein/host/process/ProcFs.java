@@ -1,0 +1,152 @@
+package dev.skein.host.process;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+
+/// Reads `/proc`. A process may end between any two reads, so results may be empty.
+public final class ProcFs {
+
+  /// Clock ticks in a second as `/proc` counts them: `USER_HZ`, 100 on every Linux since 2.6.
+  public static final long TICKS_PER_SECOND = 100;
+
+  private static final Path PROC = Path.of("/proc");
+
+  private ProcFs() {}
+
+  /// The id of the machine's current boot.
+  public static String bootId() throws IOException {
+    return Files.readString(PROC.resolve("sys/kernel/random/boot_id")).strip();
+  }
+
+  /// The time since the machine started, in the ticks of [ProcessStat#startTicks].
+  public static long uptimeTicks() throws IOException {
+    var seconds = Files.readString(PROC.resolve("uptime")).split(" ", 2)[0];
+    return (long) (Double.parseDouble(seconds) * TICKS_PER_SECOND);
+  }
+
+  /// The process with this number, dead or alive, if there is one.
+  public static Optional<ProcessStat> stat(long pid) {
+    try {
+      var bytes = Files.readAllBytes(PROC.resolve(pid + "/stat"));
+      return Optional.of(ProcessStat.parse(new String(bytes, StandardCharsets.ISO_8859_1)));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /// The disk traffic of a process.
+  public record DiskTraffic(long readBytes, long writtenBytes) {
+    private static final DiskTraffic NONE = new DiskTraffic(0, 0);
+  }
+
+  /// The disk traffic of a process so far; 0 when it has ended or this process may not read it.
+  public static DiskTraffic diskTraffic(long pid) {
+    try {
+      var read = 0L;
+      var written = 0L;
+      for (var line : Files.readAllLines(PROC.resolve(pid + "/io"))) {
+        if (line.startsWith("read_bytes: ")) {
+          read = Long.parseLong(line.substring("read_bytes: ".length()));
+        } else if (line.startsWith("write_bytes: ")) {
+          written = Long.parseLong(line.substring("write_bytes: ".length()));
+        }
+      }
+      return new DiskTraffic(read, written);
+    } catch (IOException e) {
+      return DiskTraffic.NONE;
+    }
+  }
+
+  /// The lines of a kernel table, for example `net/dev`; empty when it does not exist.
+  public static List<String> table(String name) {
+    try {
+      return Files.readAllLines(PROC.resolve(name));
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  /// Whether exactly this process runs.
+  public static boolean alive(ProcessId id) {
+    return stat(id.pid())
+        .filter(stat -> stat.alive() && stat.startTicks() == id.startTicks())
+        .isPresent();
+  }
+
+  /// All processes that are visible to this one.
+  public static List<ProcessStat> processes() throws IOException {
+    var found = new ArrayList<ProcessStat>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(PROC, "[0-9]*")) {
+      for (var entry : entries) {
+        stat(Long.parseLong(entry.getFileName().toString())).ifPresent(found::add);
+      }
+    }
+    return found;
+  }
+
+  /// Whether the process was started with this `NAME=value` in its environment. False when this
+  /// process may not read it.
+  public static boolean hasEnvironment(long pid, String assignment) {
+    return entries(pid, "environ").contains(assignment);
+  }
+
+  /// A variable's value in the environment that the process was started with; empty when this
+  /// process may not read it.
+  public static Optional<String> variable(long pid, String name) {
+    var assignment = name + "=";
+    return entries(pid, "environ").stream()
+        .filter(entry -> entry.startsWith(assignment))
+        .map(entry -> entry.substring(assignment.length()))
+        .findFirst();
+  }
+
+  /// Whether this is one of the process's arguments.
+  public static boolean hasArgument(long pid, String argument) {
+    return arguments(pid).contains(argument);
+  }
+
+  /// The process's arguments; empty when it has ended.
+  public static List<String> arguments(long pid) {
+    return entries(pid, "cmdline");
+  }
+
+  private static List<String> entries(long pid, String file) {
+    try {
+      var bytes = Files.readAllBytes(PROC.resolve(pid + "/" + file));
+      return Arrays.asList(new String(bytes, StandardCharsets.UTF_8).split("\0", -1));
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  /// The bytes that one network link has carried.
+  public record LinkTraffic(String name, long receivedBytes, long sentBytes) {}
+
+  /// The traffic of a task's links to its networks and to its node; empty if it has ended.
+  public static List<LinkTraffic> linkTraffic(long pid) {
+    // The columns: the link's name, eight for receiving, eight for sending. Bytes come first.
+    return table(pid + "/net/dev").stream()
+        .map(line -> line.strip().split("[:\\s]+", -1))
+        .filter(columns -> columns[0].matches("(eth|gw)[0-9]+"))
+        .map(
+            columns ->
+                new LinkTraffic(columns[0], Long.parseLong(columns[1]), Long.parseLong(columns[9])))
+        .toList();
+  }
+
+  /// Whether a process lives in another network namespace than this one; false if that is unknown.
+  public static boolean hasOwnNetwork(long pid) {
+    try {
+      return !Files.isSameFile(Path.of("/proc/" + pid + "/ns/net"), Path.of("/proc/self/ns/net"));
+    } catch (IOException ended) {
+      return false;
+    }
+  }
+}

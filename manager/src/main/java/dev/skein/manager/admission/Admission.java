@@ -1,0 +1,140 @@
+package dev.skein.manager.admission;
+
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.plan.cluster.FeaturePlanner;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.NodeSpec;
+import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Version;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ratis.PeerStatus;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/// Validates each mutation against a state, and returns the changes to propose. Thread-safe.
+public final class Admission {
+  private final ServiceAdmission services;
+  private final NodeAdmission nodes;
+  private final ClusterAdmission cluster;
+
+  /// @param peers the Raft group's members as the leader sees them
+  /// @param random for new join tokens
+  public Admission(SpecLimits limits, Supplier<List<PeerStatus>> peers, SecureRandom random) {
+    this.services = new ServiceAdmission(new ServiceSpecRules(limits));
+    this.nodes = new NodeAdmission(peers);
+    this.cluster = new ClusterAdmission(random);
+  }
+
+  /// Validates the spec of a new cluster, which has no state yet.
+  public static void requireValid(ClusterSpec spec) throws Rejection {
+    ClusterAdmission.check(spec);
+    if (spec.hasBackup()) {
+      throw Rejection.invalid("schedule backups afterwards, with \"skein swarm update\"");
+    }
+  }
+
+  /// Validates the spec of a joining node.
+  public static void requireValid(NodeSpec spec) throws Rejection {
+    NodeAdmission.check(spec);
+  }
+
+  /// An accepted mutation.
+  ///
+  /// @param id id of the changed object
+  /// @param changes changes to propose; empty if there is nothing to do
+  /// @param warnings for the user
+  public record Admitted(String id, List<Change> changes, List<String> warnings) {
+    public Admitted {
+      changes = List.copyOf(changes);
+      warnings = List.copyOf(warnings);
+    }
+
+    static Admitted of(String id, Change change) {
+      return new Admitted(id, List.of(change), List.of());
+    }
+
+    Admitted with(List<String> warnings) {
+      return new Admitted(id, changes, warnings);
+    }
+  }
+
+  /// Validates a mutation against a state.
+  ///
+  /// @throws Rejection if the mutation is not allowed
+  public Admitted admit(ClusterState state, Mutation mutation) throws Rejection {
+    var admitted = decide(state, mutation);
+    for (var change : admitted.changes()) {
+      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      requireKnown(state, object);
+      GenericResourceRules.requireKnown(state, object.getService().getSpec());
+    }
+    return admitted.with(
+        Stream.concat(admitted.warnings().stream(), VolumeWarnings.of(state, admitted).stream())
+            .toList());
+  }
+
+  /// Refuses fields that some managers don't know yet: those managers would stop.
+  static void requireKnown(ClusterState state, Message object) throws Rejection {
+    var newer = Features.beyond(Features.level(state.cluster()), object);
+    if (newer != null) {
+      var leaderKnows = Features.beyond(Features.PROGRAM, object) == null;
+      throw precondition(
+          "not all managers know `%s` yet: update skein on %s",
+          newer,
+          String.join(
+              ", ",
+              FeaturePlanner.below(leaderKnows ? Features.PROGRAM : Features.PROGRAM + 1, state)));
+    }
+  }
+
+  private Admitted decide(ClusterState state, Mutation mutation) throws Rejection {
+    return switch (mutation) {
+      case Mutation.CreateService(var request, var id, var now) ->
+          services.create(state, request, id, now);
+      case Mutation.UpdateService(var request, var now) -> services.update(state, request, now);
+      case Mutation.Autoscale decided -> services.autoscale(state, decided);
+      case Mutation.Rearrange(var request, var id, var now) ->
+          RearrangeAdmission.rearrange(state, request, id, now);
+      case Mutation.ChangeUpgrade(var request, var id) ->
+          UpgradeAdmission.change(state, request, id);
+      case Mutation.RemoveService(var request) -> services.remove(state, request);
+      case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
+      case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
+      case Mutation.CreateObject(var request, var id) when request.getObject().hasNetwork() ->
+          NetworkAdmission.create(state, request.getObject().getNetwork().getSpec(), id);
+      case Mutation.RemoveObject(var request)
+          when request.getKind() == ObjectKind.OBJECT_KIND_NETWORK ->
+          NetworkAdmission.remove(state, request.getRef());
+      case Mutation.UpdateCluster(var request, var now) -> cluster.update(state, request, now);
+      case Mutation.CreateObject(var request, var id) ->
+          admissionOf(request.getObject()).create(state, request, id);
+      case Mutation.UpdateObject update ->
+          admissionOf(update.request().getObject()).update(state, update);
+      case Mutation.RemoveObject(var request) ->
+          ConfigAdmission.of(request.getKindValue()).remove(state, request.getRef());
+    };
+  }
+
+  private static ConfigAdmission admissionOf(Object object) throws Rejection {
+    return ConfigAdmission.of(object.getObjectCase().getNumber());
+  }
+
+  /// Refuses a request based on an outdated spec. Changes to other parts of the object don't
+  /// matter. A request without a version applies to the current object.
+  ///
+  /// @param specIndex version at which the spec last changed
+  static void requireVersion(boolean given, Version seen, long specIndex, Version stored)
+      throws Rejection {
+    if (given && (seen.getIndex() < specIndex || seen.getIndex() > stored.getIndex())) {
+      throw Rejection.outOfSequence();
+    }
+  }
+}

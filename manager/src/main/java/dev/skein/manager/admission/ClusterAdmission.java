@@ -1,0 +1,153 @@
+package dev.skein.manager.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.member.ca.JoinToken;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ContainerSettings;
+import dev.skein.model.Defaults;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.PlacementStrategy;
+import dev.skein.proto.v1.UpdateClusterRequest;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.seal.UnlockKey;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+
+/// Validates changes to the cluster's spec, join tokens, unlock key and root.
+final class ClusterAdmission {
+  /// With shorter periods, managers of a full cluster would mostly handle heartbeats.
+  private static final Duration HEARTBEAT_MIN = Duration.ofMillis(100);
+
+  private final SecureRandom random;
+
+  ClusterAdmission(SecureRandom random) {
+    this.random = random;
+  }
+
+  Admitted update(ClusterState state, UpdateClusterRequest request, Instant now) throws Rejection {
+    var cluster = Lookup.cluster(state);
+    Admission.requireVersion(
+        request.hasVersion(),
+        request.getVersion(),
+        cluster.getVersion().getIndex(),
+        cluster.getVersion());
+    var updated = cluster.toBuilder();
+    if (request.hasSpec()) {
+      var spec =
+          request.getKeepBeyondDocker()
+              ? BeyondDocker.kept(cluster.getSpec(), request.getSpec())
+              : request.getSpec();
+      check(spec);
+      updated.setSpec(spec);
+      schedule(state, cluster.getSpec(), updated);
+      if (request.getSpec().getName().isEmpty()) {
+        updated.getSpecBuilder().setName(cluster.getSpec().getName());
+      }
+    }
+    var digest = cluster.getRootCa().getDigest();
+    if (request.getRotateWorkerToken()) {
+      updated.getJoinTokensBuilder().setWorker(JoinToken.create(digest, random).toString());
+    }
+    if (request.getRotateManagerToken()) {
+      updated.getJoinTokensBuilder().setManager(JoinToken.create(digest, random).toString());
+    }
+    lock(updated, request.getRotateUnlockKey());
+    rotateRoot(state, updated, now);
+    return Admitted.of(cluster.getId(), ChangeSets.update(updated.build()));
+  }
+
+  /// New settings make a backup due at once, so that a mistake shows while its author still looks.
+  private static void schedule(ClusterState state, ClusterSpec before, Cluster.Builder cluster)
+      throws Rejection {
+    var spec = cluster.getSpec();
+    if (!spec.hasBackup()) {
+      cluster.clearBackupStatus();
+    } else if (!before.hasBackup() || !spec.getBackup().equals(before.getBackup())) {
+      BackupRules.check(state, spec.getBackup());
+      if (cluster.hasBackupStatus()) {
+        cluster.getBackupStatusBuilder().clearNextAt();
+      }
+    }
+  }
+
+  private void lock(Cluster.Builder cluster, boolean rotate) throws Rejection {
+    if (!cluster.getSpec().getEncryptionConfig().getAutoLockManagers()) {
+      if (rotate) {
+        throw precondition("cannot rotate because autolock is not turned on");
+      }
+      cluster.clearUnlockKey();
+    } else if (rotate || cluster.getUnlockKey().isEmpty()) {
+      cluster.setUnlockKey(UnlockKey.generate(random).text());
+    }
+  }
+
+  /// Begins a rotation if the spec counts one more. The count never falls: clients may omit it.
+  private void rotateRoot(ClusterState state, Cluster.Builder cluster, Instant now)
+      throws Rejection {
+    var before = Lookup.cluster(state).getSpec().getCaConfig().getForceRotate();
+    var asked = cluster.getSpec().getCaConfig().getForceRotate();
+    if (asked < before) {
+      cluster.getSpecBuilder().getCaConfigBuilder().setForceRotate(before);
+    }
+    if (asked <= before) {
+      return;
+    }
+    if (cluster.hasRootRotation()) {
+      throw precondition(
+          "the root is being rotated already: \"skein swarm ca --wait\" shows the nodes that it"
+              + " waits for");
+    }
+    for (var node : state.nodes().values()) {
+      // Managers learn a node's platform and level when it first connects.
+      if (node.getDescription().hasPlatform()
+          && Features.level(node) < Feature.FEATURE_CONTAINERS_VALUE) {
+        throw precondition(
+            "node %s can't follow a rotation: update skein on it", Lookup.name(node));
+      }
+    }
+    cluster.setRootRotation(RootAuthority.of(cluster.getRootCa(), random).rotation(now));
+  }
+
+  static void check(ClusterSpec spec) throws Rejection {
+    if (spec.getSerializedSize() > SpecLimits.SPEC_BYTES) {
+      throw invalid(
+          "the cluster's spec of %d bytes exceeds the limit of %d",
+          spec.getSerializedSize(), SpecLimits.SPEC_BYTES);
+    }
+    ServiceSpecRules.checkLabels("cluster", spec.getLabelsMap());
+    var dispatcher = spec.getDispatcher();
+    Durations.checkAtLeast(
+        "heartbeat period",
+        dispatcher.hasHeartbeatPeriod(),
+        dispatcher.getHeartbeatPeriod(),
+        HEARTBEAT_MIN);
+    if (spec.getOrchestration().getPlacementStrategy() == PlacementStrategy.UNRECOGNIZED) {
+      throw invalid(
+          "unknown placement strategy %d: use spread or binpack",
+          spec.getOrchestration().getPlacementStrategyValue());
+    }
+    try {
+      ContainerSettings.check(
+          ContainerSpec.getDefaultInstance(), spec.getTaskDefaults().getLogDriver());
+    } catch (IllegalArgumentException wrong) {
+      throw invalid("TaskDefaults: %s", String.valueOf(wrong.getMessage()));
+    }
+    var ca = spec.getCaConfig();
+    Durations.checkAtLeast(
+        "certificate expiry",
+        ca.hasNodeCertExpiry(),
+        ca.getNodeCertExpiry(),
+        Defaults.NODE_CERTIFICATE_EXPIRY_MIN);
+  }
+}

@@ -1,0 +1,250 @@
+package dev.skein.manager.admission;
+
+import static dev.skein.manager.rpc.Rejection.alreadyExists;
+import static dev.skein.manager.rpc.Rejection.exhausted;
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.FileReference;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.Limits;
+import dev.skein.template.Template;
+import dev.skein.template.TemplateException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Validates changes to configs or to secrets. Other data makes a new version: an object with its
+/// own id that takes over the name. Services refer to ids, so a rollback gets the former data.
+final class ConfigAdmission {
+  // The sizes are SwarmKit's.
+  static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, 1_000 << 10);
+  static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, 500 << 10);
+
+  /// Maximum size of all objects of the kind. Each manager keeps them in memory, and a list of them
+  /// is one answer.
+  private static final long BYTES_OF_ALL = 16L << 20;
+
+  /// SwarmKit's pattern.
+  private static final Pattern NAME =
+      Pattern.compile("[a-zA-Z0-9](?:[a-zA-Z0-9_.-]{0,62}[a-zA-Z0-9])?");
+
+  private static final int USERS_SHOWN = 10;
+
+  private final Kind<Config> kind;
+  private final int dataBytes;
+
+  /// @param dataBytes data must be smaller
+  private ConfigAdmission(Kind<Config> kind, int dataBytes) {
+    this.kind = kind;
+    this.dataBytes = dataBytes;
+  }
+
+  /// The admission of a kind, by its number.
+  static ConfigAdmission of(int kind) throws Rejection {
+    for (var each : List.of(CONFIGS, SECRETS)) {
+      if (each.kind.number() == kind) {
+        return each;
+      }
+    }
+    throw invalid("objects of kind %d have calls of their own", kind);
+  }
+
+  Admitted create(ClusterState state, CreateObjectRequest request, String id) throws Rejection {
+    var spec = kind.in(request.getObject()).getSpec();
+    var creation = creation(state, spec, id);
+    if (state.byName(kind, spec.getName()) != null) {
+      throw alreadyExists("%s %s already exists", kind, spec.getName());
+    }
+    return Admitted.of(id, creation);
+  }
+
+  private Change creation(ClusterState state, ConfigSpec spec, String id) throws Rejection {
+    if (!NAME.matcher(spec.getName()).matches()) {
+      throw invalid(
+          "invalid %s name '%s': use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
+              + " or digit at both ends",
+          kind, spec.getName());
+    }
+    if (spec.getData().isEmpty() || spec.getData().size() >= dataBytes) {
+      throw invalid(
+          "%s data must be larger than 0 and less than %d bytes, not %d",
+          kind, dataBytes, spec.getData().size());
+    }
+    ServiceSpecRules.checkLabels(kind.toString(), spec.getLabelsMap());
+    if (spec.hasTemplating()) {
+      checkTemplate(spec);
+    }
+    if (sealsBackups(state, spec)) {
+      BackupRules.checkPassphrase(spec);
+    }
+    var config = Config.newBuilder().setId(id).setSpec(spec).build();
+    checkRoom(state, 1, config.getSerializedSize());
+    return ChangeSets.create(kind, config);
+  }
+
+  private void checkTemplate(ConfigSpec spec) throws Rejection {
+    if (!spec.getTemplating().getName().equals("golang")) {
+      throw invalid("unknown template driver '%s': use golang", spec.getTemplating().getName());
+    }
+    if (!spec.getData().isValidUtf8()) {
+      throw invalid("%s %s is no valid template: it is not UTF-8", kind, spec.getName());
+    }
+    UnaryOperator<String> any = UnaryOperator.identity();
+    try {
+      var _ =
+          Template.parse(
+              spec.getData().toStringUtf8(),
+              true,
+              Map.of("secret", any, "config", any, "env", any));
+    } catch (TemplateException e) {
+      // The reason quotes the template.
+      throw invalid(
+          "%s %s is no valid template%s",
+          kind,
+          spec.getName(),
+          kind.equals(Kinds.SECRET) ? " in line " + e.line() : ": " + e.getMessage());
+    }
+  }
+
+  /// Changes the labels, or makes a new version. A spec without data keeps the data.
+  Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+    var config = latest(state, update.request().getRef());
+    var asked = kind.in(update.request().getObject());
+    var version = config.getVersion();
+    Admission.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
+    var before = config.getSpec();
+    var spec =
+        asked.getSpec().getData().isEmpty()
+            ? asked.getSpec().toBuilder().setData(before.getData()).build()
+            : asked.getSpec();
+    if (!spec.getName().equals(before.getName())) {
+      throw invalid("%s %s can't be renamed: create another one", kind, before.getName());
+    }
+    var relabelled = before.toBuilder().clearLabels().putAllLabels(spec.getLabelsMap()).build();
+    if (!spec.equals(relabelled)) {
+      return rotate(state, config, spec, update);
+    }
+    ServiceSpecRules.checkLabels(kind.toString(), spec.getLabelsMap());
+    var updated = config.toBuilder().setSpec(spec).build();
+    checkRoom(state, 0, updated.getSerializedSize() - config.getSerializedSize());
+    return Admitted.of(config.getId(), ChangeSets.update(kind, updated));
+  }
+
+  /// Makes the new version and updates its users, all or nothing.
+  private Admitted rotate(
+      ClusterState state, Config config, ConfigSpec spec, Mutation.UpdateObject update)
+      throws Rejection {
+    var changes = new ArrayList<Change>();
+    changes.add(
+        ChangeSets.update(kind, config.toBuilder().clearSpec().setSuperseded(true).build()));
+    changes.add(creation(state, spec, update.id()));
+    var versions = versions(state, config);
+    var users = services(state).filter(service -> uses(service.getSpec(), versions)).toList();
+    for (var user : users) {
+      var task = FileReference.redirect(user.getSpec().getTaskTemplate(), versions, update.id());
+      changes.add(ChangeSets.update(ServiceAdmission.rotated(state, user, task, update.now())));
+    }
+    if (ChangeSets.of(update.now(), changes).getSerializedSize() > Limits.BYTES_PER_SET) {
+      throw exhausted(
+          "%s %s and its %d services are too large for one change: create another one, and update"
+              + " the services one by one",
+          kind, spec.getName(), users.size());
+    }
+    return new Admitted(update.id(), changes, List.of());
+  }
+
+  /// Removes all versions. An update under way may still roll back to them.
+  Admitted remove(ClusterState state, String ref) throws Rejection {
+    var config = latest(state, ref);
+    if (sealsBackups(state, config.getSpec())) {
+      throw invalid("secret '%s' is in use by the scheduled backups", config.getSpec().getName());
+    }
+    var versions = versions(state, config);
+    var users =
+        services(state)
+            .filter(
+                service ->
+                    uses(service.getSpec(), versions)
+                        || (uses(service.getPreviousSpec(), versions)
+                            && ServiceAdmission.isUnderWay(state, service)))
+            .map(service -> service.getSpec().getName())
+            .sorted()
+            .limit(USERS_SHOWN)
+            .toList();
+    if (!users.isEmpty()) {
+      throw invalid(
+          "%s '%s' is in use by the following service%s: %s",
+          kind, config.getSpec().getName(), users.size() == 1 ? "" : "s", String.join(", ", users));
+    }
+    var changes =
+        versions.stream()
+            .map(
+                id ->
+                    id.equals(config.getId())
+                        ? ChangeSets.remove(kind, id, config.getVersion())
+                        : ChangeSets.remove(kind, id));
+    return new Admitted(config.getId(), changes.toList(), List.of());
+  }
+
+  private boolean sealsBackups(ClusterState state, ConfigSpec spec) {
+    var cluster = state.cluster();
+    return kind.equals(Kinds.SECRET)
+        && cluster != null
+        && cluster.getSpec().getBackup().getSecret().equalsIgnoreCase(spec.getName());
+  }
+
+  private Config latest(ClusterState state, String ref) throws Rejection {
+    var config = Lookup.object(state, kind, ref);
+    if (config.getSuperseded()) {
+      throw precondition(
+          "%s is a former version of %s %s: use the name", ref, kind, config.getSpec().getName());
+    }
+    return config;
+  }
+
+  private Set<String> versions(ClusterState state, Config latest) {
+    return state.objects(kind).values().stream()
+        .filter(each -> each.getSpec().getName().equals(latest.getSpec().getName()))
+        .map(Config::getId)
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  private static Stream<Service> services(ClusterState state) {
+    return state.services().values().stream().filter(service -> !service.getPendingDelete());
+  }
+
+  private static boolean uses(ServiceSpec spec, Set<String> ids) {
+    return FileReference.of(spec.getTaskTemplate()).stream()
+        .anyMatch(each -> ids.contains(each.id()));
+  }
+
+  private void checkRoom(ClusterState state, int more, int bytesMore) throws Rejection {
+    var present = state.objects(kind);
+    var bytes = present.values().stream().mapToLong(Config::getSerializedSize).sum();
+    if (present.size() + more > Limits.CONFIGS
+        || (bytesMore > 0 && bytes + bytesMore > BYTES_OF_ALL)) {
+      throw exhausted(
+          "the cluster has %d %ss of %d bytes, and may have %d of %d: remove some first",
+          present.size(), kind, bytes, Limits.CONFIGS, BYTES_OF_ALL);
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package dev.skein.manager.admission;
+
+import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.RearrangeRequest;
+import dev.skein.proto.v1.RemoveNodeRequest;
+import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.UpdateClusterRequest;
+import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateObjectRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpgradeRequest;
+import java.time.Instant;
+
+/// A requested change. It carries all ids and times, so that [Admission] can repeat its decision on
+/// a newer state.
+public sealed interface Mutation {
+  /// Creates a service.
+  ///
+  /// @param id id of the new service
+  /// @param now start of a job's first iteration
+  record CreateService(CreateServiceRequest request, String id, Instant now) implements Mutation {}
+
+  /// Changes a service's spec, rolls it back, or promotes its canaries.
+  ///
+  /// @param now start of a rollback or of a job's iteration
+  record UpdateService(UpdateServiceRequest request, Instant now) implements Mutation {}
+
+  /// Changes the replicas of an autoscaled service, as decided by the leader.
+  ///
+  /// @param spec autoscaling settings that the decision was based on
+  /// @param message the change and its reason
+  record Autoscale(
+      String serviceId,
+      dev.skein.proto.v1.Autoscale spec,
+      long from,
+      long to,
+      String message,
+      Instant now)
+      implements Mutation {}
+
+  /// Removes a service, after its tasks have drained and stopped.
+  record RemoveService(RemoveServiceRequest request) implements Mutation {}
+
+  /// Changes a node's spec.
+  ///
+  /// @param now start of a drain
+  record UpdateNode(UpdateNodeRequest request, Instant now) implements Mutation {}
+
+  /// Removes a node.
+  record RemoveNode(RemoveNodeRequest request) implements Mutation {}
+
+  /// Moves replicas to other nodes, or stops the moves under way.
+  ///
+  /// @param id id of the new rearrangement
+  record Rearrange(RearrangeRequest request, String id, Instant now) implements Mutation {}
+
+  /// Starts or stops an upgrade.
+  ///
+  /// @param id id of a new upgrade
+  record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation {}
+
+  /// Creates an object of a kind without mutations of its own.
+  ///
+  /// @param id id of the new object
+  record CreateObject(CreateObjectRequest request, String id) implements Mutation {}
+
+  /// Changes the spec of such an object.
+  ///
+  /// @param id id of a new version
+  record UpdateObject(UpdateObjectRequest request, String id, Instant now) implements Mutation {}
+
+  /// Removes such an object.
+  record RemoveObject(RemoveObjectRequest request) implements Mutation {}
+
+  /// Changes the cluster's spec, join tokens, unlock key or root.
+  record UpdateCluster(UpdateClusterRequest request, Instant now) implements Mutation {}
+}

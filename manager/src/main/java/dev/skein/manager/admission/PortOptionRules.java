@@ -1,0 +1,58 @@
+package dev.skein.manager.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Ports;
+import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.ProxyProtocol;
+import dev.skein.proto.v1.SessionAffinity;
+import dev.skein.proto.v1.TrafficPolicy;
+
+/// The rules for options of published ports.
+final class PortOptionRules {
+  /// The largest `max-rate` and `max-connections`.
+  static final int LIMIT_MAX = 1_000_000;
+
+  private PortOptionRules() {}
+
+  static void check(PortConfig port) throws Rejection {
+    var options = port.getOptions();
+    var name = Ports.text(Ports.protocol(port), port.getTargetPort());
+    if (!port.getTaskAddr().isEmpty()) {
+      throw invalid("port %s has a TaskAddr: only nodes set it", name);
+    }
+    if (port.hasOptions() && Endpoints.isHostMode(port)) {
+      throw invalid(
+          "port %s has options of the routing mesh, which mode=host bypasses: use mode=ingress",
+          name);
+    }
+    if (options.getProxyProtocol() == ProxyProtocol.UNRECOGNIZED
+        || options.getPolicy() == TrafficPolicy.UNRECOGNIZED
+        || options.getAffinity() == SessionAffinity.UNRECOGNIZED
+        || options.getApp() == AppProtocol.UNRECOGNIZED) {
+      throw invalid("port %s has an unknown proxy-protocol, policy, affinity or app", name);
+    }
+    if (Ports.protocol(port) != Protocol.PROTOCOL_TCP
+        && (options.getProxyProtocolValue() != 0 || options.getAppValue() != 0)) {
+      throw invalid("port %s can't have proxy-protocol or app: they need protocol=tcp", name);
+    }
+    if (port.getProtocol() == Protocol.PROTOCOL_SCTP
+        && (options.getMaxRate() != 0 || options.getMaxConnections() != 0)) {
+      throw invalid("port %s can't have max-rate or max-connections: they need tcp or udp", name);
+    }
+    checkLimit("max-rate", options.getMaxRate(), name);
+    checkLimit("max-connections", options.getMaxConnections(), name);
+  }
+
+  private static void checkLimit(String option, int value, String port) throws Rejection {
+    if (value < 0 || value > LIMIT_MAX) {
+      throw invalid(
+          "invalid %s %s of port %s: must be at most %d",
+          option, Integer.toUnsignedString(value), port, LIMIT_MAX);
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package dev.skein.manager.admission;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.precondition;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Cidr;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+
+/// Validates the networks that a service joins.
+final class ServiceNetworks {
+  private static final int NETWORKS_MAX = 64;
+  private static final int ALIASES_MAX = 64;
+
+  private ServiceNetworks() {}
+
+  /// The spec with its networks named by their ids.
+  static ServiceSpec resolved(ClusterState state, ServiceSpec spec) throws Rejection {
+    if (NetworkCatalog.needsIngress(spec) && NetworkCatalog.ingress(state) == null) {
+      throw precondition(
+          "service needs ingress network, but no ingress network is present: create one with"
+              + " --ingress");
+    }
+    checkSctp(spec);
+    var count = spec.getTaskTemplate().getNetworksCount();
+    if (count == 0) {
+      return spec;
+    }
+    if (count > NETWORKS_MAX) {
+      throw invalid("%d networks exceed the limit of %d", count, NETWORKS_MAX);
+    }
+    var resolved = spec.toBuilder();
+    var joined = new ArrayList<Network>();
+    for (var config : resolved.getTaskTemplateBuilder().getNetworksBuilderList()) {
+      var network = Lookup.network(state, config.getTarget());
+      check(config.build(), network, count);
+      for (var other : joined) {
+        checkBeside(network, other);
+      }
+      joined.add(network);
+      config.setTarget(network.getId()).setEncrypted(Networks.isEncrypted(network.getSpec()));
+    }
+    return resolved.build();
+  }
+
+  /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace.
+  private static void checkSctp(ServiceSpec spec) throws Rejection {
+    var task = spec.getTaskTemplate();
+    var onHost =
+        task.getNetworksCount() == 0
+            ? TaskContent.isProcess(task)
+            : Networks.joins(task, Networks.HOST);
+    for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (onHost && port.getProtocol() == Protocol.PROTOCOL_SCTP && !Endpoints.isHostMode(port)) {
+        throw invalid(
+            "the routing mesh can't carry port %d/sctp to tasks on the network host: use another"
+                + " --network, such as bridge, or mode=host",
+            port.getTargetPort());
+      }
+    }
+  }
+
+  private static void check(NetworkAttachmentConfig config, Network network, int count)
+      throws Rejection {
+    var name = network.getSpec().getName();
+    if (network.getSpec().getIngress()) {
+      throw invalid(
+          "a service cannot be attached to the ingress network %s: publish a port instead", name);
+    }
+    if (count > 1 && (name.equals(Networks.HOST) || name.equals(Networks.NONE))) {
+      throw invalid("network %s cannot be combined with other networks", name);
+    }
+    if (config.getAliasesCount() > 0 && Networks.isLocal(name)) {
+      throw invalid("network %s has no aliases: only overlay networks do", name);
+    }
+    if (config.getAliasesCount() > ALIASES_MAX) {
+      throw invalid("%d aliases exceed the limit of %d", config.getAliasesCount(), ALIASES_MAX);
+    }
+  }
+
+  private static void checkBeside(Network network, Network other) throws Rejection {
+    var name = network.getSpec().getName();
+    if (network.getId().equals(other.getId())) {
+      throw invalid("the service is already attached to network %s", name);
+    }
+    for (var mine : network.getSubnetsList()) {
+      for (var theirs : other.getSubnetsList()) {
+        if (Cidr.parse(mine.getSubnet()).overlaps(Cidr.parse(theirs.getSubnet()))) {
+          throw invalid(
+              "networks %s (%s) and %s (%s) overlap: a task can be in only one of them",
+              other.getSpec().getName(), theirs.getSubnet(), name, mine.getSubnet());
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+package dev.skein.manager.admission;
+
+import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Names the replicas that a change of a node or a service parts from their data. Pure.
+final class VolumeWarnings {
+  private static final int NAMED_MAX = 10;
+
+  private VolumeWarnings() {}
+
+  static List<String> of(ClusterState before, Admitted admitted) {
+    var names = affected(before, admitted);
+    if (names.isEmpty()) {
+      return List.of();
+    }
+    var changes = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
+    var after = before.apply(before.index() + 1, List.of(changes)).state();
+    var warnings = new ArrayList<String>();
+    for (var name : names) {
+      var service = after.serviceByName(name);
+      if (service == null) {
+        continue;
+      }
+      var old = before.serviceByName(name);
+      var had = old == null ? claimed(before, service) : homes(before, old);
+      var has = homes(after, service);
+      for (var entry : new TreeMap<>(had).entrySet()) {
+        var slot = entry.getKey();
+        if (!Defaults.isReplicated(service.getSpec())
+            || slot <= Defaults.replicas(service.getSpec())) {
+          var warning = warning(name + "." + slot, entry.getValue(), has.get(slot), before, after);
+          if (warning != null) {
+            warnings.add(warning);
+          }
+        }
+      }
+    }
+    if (warnings.size() > NAMED_MAX) {
+      var more = warnings.size() - NAMED_MAX;
+      warnings.subList(NAMED_MAX, warnings.size()).clear();
+      warnings.add("%d more replicas are parted from their volumes".formatted(more));
+    }
+    return warnings;
+  }
+
+  private static @Nullable String warning(
+      String replica,
+      VolumeHomes.Home had,
+      VolumeHomes.@Nullable Home has,
+      ClusterState before,
+      ClusterState after) {
+    var id = had.node().getId();
+    var where = "volume %s on node %s".formatted(had.volume(), NodeNames.of(had.node()));
+    if (has == null) {
+      return "%s may now start without its data, which stays in the %s".formatted(replica, where);
+    }
+    return before.node(id) != null
+            && after.node(id) == null
+            && ClaimHolders.heir(after, had.node()) == null
+        ? "%s has its data in the %s, and waits until that machine joins again; \"skein service update --volume-roaming\" lets it start without the data"
+            .formatted(replica, where)
+        : null;
+  }
+
+  /// The names of the services that the change concerns, and that have claims.
+  private static Set<String> affected(ClusterState state, Admitted admitted) {
+    var names = new TreeSet<String>();
+    var node = state.node(admitted.id());
+    if (node != null) {
+      node.getVolumeClaimsList().stream().map(VolumeClaim::getService).forEach(names::add);
+    }
+    for (var change : admitted.changes()) {
+      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      if (object.hasService()) {
+        var name = object.getService().getSpec().getName();
+        if ((hasVolumes(object.getService()) || hasVolumes(state.serviceByName(name)))
+            && ClaimHolders.of(state).stream()
+                .flatMap(holder -> holder.getVolumeClaimsList().stream())
+                .anyMatch(claim -> claim.getService().equals(name))) {
+          names.add(name);
+        }
+      }
+    }
+    return names;
+  }
+
+  private static Map<Integer, VolumeHomes.Home> homes(ClusterState state, Service service) {
+    var requirements = Requirements.of(service);
+    // A node gets the role of its spec only a moment after the command.
+    return VolumeHomes.of(
+        state,
+        service,
+        requirements.volumes(),
+        node -> requirements.constraintsHold(node.toBuilder().clearRole().build()));
+  }
+
+  /// Where an earlier service of the same name has left the volumes of a new service.
+  private static Map<Integer, VolumeHomes.Home> claimed(ClusterState state, Service service) {
+    var volumes = VolumeHomes.volumesOf(service.getSpec().getTaskTemplate());
+    return VolumeHomes.of(state, service, volumes, _ -> true);
+  }
+
+  private static boolean hasVolumes(@Nullable Service service) {
+    return service != null && !VolumeHomes.volumesOf(service.getSpec().getTaskTemplate()).isEmpty();
+  }
+}

@@ -1,5 +1,0 @@
-/// Allocates published ports to services.
-@NullMarked
-package dev.skein.manager.allocate;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Identifies callers by certificate, and checks which role may call which RPC.
-@NullMarked
-package dev.skein.manager.auth;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The cluster's certificate authority: root certificate, join tokens and node certificates.
-@NullMarked
-package dev.skein.manager.ca;
-
-import org.jspecify.annotations.NullMarked;

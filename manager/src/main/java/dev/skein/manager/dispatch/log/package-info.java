@@ -1,5 +1,0 @@
-/// Service logs: from the nodes, through the leader, to the client.
-@NullMarked
-package dev.skein.manager.dispatch.log;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,101 @@
+package dev.skein.manager.duty.autoscale;
+
+import dev.skein.manager.query.stats.StatsView;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.Map;
+
+/// The measured demand for a service.
+///
+/// @param running number of running replicas
+/// @param measured number of running replicas with known CPU usage
+/// @param cpu CPU usage of the measured replicas, added up; each in percent of what a replica is
+///     given
+/// @param connections open connections through all meshes, including waiting ones
+/// @param connectionsPerSecond connections that all meshes accept per second
+/// @param waiting whether a client waits for a first replica
+/// @param complete whether every ready node's mesh is included
+record Demand(
+    int running,
+    int measured,
+    double cpu,
+    double connections,
+    double connectionsPerSecond,
+    boolean waiting,
+    boolean complete) {
+  private static final long ONE_CPU = 1_000_000_000;
+
+  /// @param fresh the nodes' fresh reports, by node id
+  /// @param wanted whether a mesh reported that a client waits for the service
+  static Demand of(
+      ClusterState state, Service service, Map<String, NodeStats> fresh, boolean wanted) {
+    var running = 0;
+    var measured = 0;
+    var cpu = 0.0;
+    for (var task : state.tasksOfService(service.getId())) {
+      if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
+          || !TaskStates.wantsToRun(task)) {
+        continue;
+      }
+      running++;
+      var nanoCpus = nanoCpus(task, fresh);
+      if (nanoCpus >= 0) {
+        measured++;
+        cpu += 100.0 * nanoCpus / given(service, task);
+      }
+    }
+    var traffic = StatsView.traffic(service.getId(), fresh);
+    return new Demand(
+        running,
+        measured,
+        cpu,
+        traffic == null ? 0 : traffic.getOpen(),
+        traffic == null ? 0 : traffic.getConnectionsPerSecond(),
+        wanted || (traffic != null && traffic.getWaiting() > 0),
+        isComplete(state, fresh));
+  }
+
+  private static long nanoCpus(Task task, Map<String, NodeStats> fresh) {
+    var stats = fresh.get(task.getNodeId());
+    if (stats != null) {
+      for (var each : stats.getTasksList()) {
+        if (each.getTaskId().equals(task.getId())) {
+          return each.getNanoCpus();
+        }
+      }
+    }
+    return -1;
+  }
+
+  /// Nano-CPUs that one replica may count on: its reservation, else its limit, else one CPU.
+  private static long given(Service service, Task task) {
+    var revision = Revisions.find(service, task.getSpecVersion());
+    var resources =
+        (revision == null ? Revisions.current(service) : revision).getTask().getResources();
+    if (resources.getReservations().getNanoCpus() > 0) {
+      return resources.getReservations().getNanoCpus();
+    }
+    return resources.getLimits().getNanoCpus() > 0 ? resources.getLimits().getNanoCpus() : ONE_CPU;
+  }
+
+  private static boolean isComplete(ClusterState state, Map<String, NodeStats> fresh) {
+    for (var node : state.nodes().values()) {
+      if (node.getStatus().getState() == NodeState.NODE_STATE_READY
+          && !fresh.containsKey(node.getId())) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /// Whether clients use the service or wait for it.
+  boolean isUsed() {
+    return waiting || connections > 0 || connectionsPerSecond > 0;
+  }
+}

@@ -1,0 +1,128 @@
+package dev.skein.manager.duty.backup;
+
+import dev.skein.manager.member.ca.JoinToken;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.model.Features;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Restoration;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Outcome;
+import dev.skein.state.seal.UnlockKey;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+
+/// Turns a backup into the state that its swarm goes on from, with one new node as the only
+/// manager. Does no I/O.
+
+public final class RestoredState {
+  private static final Duration REJOIN_WITHIN = Duration.ofMinutes(5);
+
+  private RestoredState() {}
+
+  /// The restored swarm's cluster object. It has new join tokens and a new unlock key: those of the
+  /// backup may have been revoked or lost since.
+  public static Cluster cluster(
+      Backup backup, RestoreRequest request, Instant now, SecureRandom random) {
+    var cluster =
+        Objects.requireNonNull(backup.state().cluster()).toBuilder()
+            .setFeatureLevel(Features.PROGRAM)
+            .clearUpgrade()
+            .clearBackupStatus();
+    if (request.getDropNodes()) {
+      cluster.setRootCa(RootAuthority.create(now, random)).clearRootRotation().clearRemovedNodes();
+    }
+    cluster.setJoinTokens(JoinToken.createBoth(cluster.getRootCa(), random));
+    if (cluster.hasRootRotation()) {
+      var rotation = cluster.getRootRotationBuilder();
+      rotation.setJoinTokens(JoinToken.createBoth(rotation.getNext(), random));
+    }
+    if (!cluster.getUnlockKey().isEmpty()) {
+      cluster.setUnlockKey(UnlockKey.generate(random).text());
+    }
+    // Nobody knows how far the lost log went, or that of an earlier restore. The time in
+    // milliseconds is beyond both, unless that log grew by more than 1000 entries a second on
+    // average.
+    var index = Math.max(backup.state().index() + 1, now.toEpochMilli());
+    return cluster
+        .setRestoration(
+            Restoration.newBuilder()
+                .setIndex(index)
+                .setRestoredAt(Times.timestamp(now))
+                .setBackupCreatedAt(backup.info().getCreatedAt())
+                .setRejoinWithin(
+                    request.hasRejoinWithin()
+                        ? request.getRejoinWithin()
+                        : Times.proto(REJOIN_WITHIN)))
+        .build();
+  }
+
+  /// The restored swarm's first state. Tasks stay as they are: the planners replace those of
+  /// dropped nodes.
+  ///
+  /// @param cluster from [#cluster]
+  /// @param self the new manager. It inherits labels, availability and volume claims from the node
+  ///     whose place it takes.
+  /// @throws IOException if the state has no room for the new manager
+  public static ClusterState of(Backup backup, RestoreRequest request, Cluster cluster, Node self)
+      throws IOException {
+    var restoration = cluster.getRestoration();
+    var changes = ChangeSet.newBuilder().setProposedAt(restoration.getRestoredAt());
+    var heir = self.toBuilder();
+    for (var node : backup.state().nodes().values()) {
+      var replaced = isReplaced(node, self);
+      if (replaced) {
+        heir.addAllVolumeClaims(node.getVolumeClaimsList());
+        heir.getSpecBuilder().putAllLabels(node.getSpec().getLabelsMap());
+        if (request.getAvailability() == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED) {
+          heir.getSpecBuilder().setAvailability(node.getSpec().getAvailability());
+        }
+      }
+      changes.addChanges(
+          replaced || request.getDropNodes()
+              ? ChangeSets.remove(Kinds.NODE, node.getId())
+              : ChangeSets.update(awaited(node, restoration)));
+    }
+    changes.addChanges(ChangeSets.create(heir.build())).addChanges(ChangeSets.update(cluster));
+    var applied = backup.state().apply(restoration.getIndex(), List.of(changes.build()));
+    if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var reason)) {
+      throw new IOException("the backup can't be restored: " + reason);
+    }
+    return applied.state();
+  }
+
+  /// Several nodes may share an address, with different names and ports.
+  private static boolean isReplaced(Node old, Node self) {
+    return old.getManagerStatus().getAddr().equals(self.getManagerStatus().getAddr())
+        || (old.getStatus().getAddr().equals(self.getStatus().getAddr())
+            && old.getDescription().getHostname().equals(self.getDescription().getHostname()));
+  }
+
+  /// The node as a worker. The dispatcher waits longer for a node that is unknown since the time of
+  /// the restore.
+  private static Node awaited(Node node, Restoration restoration) {
+    var worker = node.toBuilder().clearManagerStatus().clearManagerProblem();
+    worker.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
+    if (node.getStatus().getState() != NodeState.NODE_STATE_DOWN) {
+      worker
+          .getStatusBuilder()
+          .setState(NodeState.NODE_STATE_UNKNOWN)
+          .setMessage("not heard of since the restore")
+          .setSince(restoration.getRestoredAt());
+    }
+    return worker.build();
+  }
+}

@@ -1,0 +1,35 @@
+package dev.skein.manager.fact;
+
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.Revisions;
+import java.util.List;
+
+/// Published ports of services, with defaults for unset fields.
+public final class Endpoints {
+  private Endpoints() {}
+
+  /// Whether the service has every port that its spec asks for.
+  public static boolean isAllocated(Service service) {
+    var wanted = service.getSpec().getEndpointSpec();
+    var endpoint = service.getEndpoint();
+    return wanted.getPortsCount() == 0
+        ? endpoint.getPortsCount() == 0
+        : endpoint.getSpec().equals(wanted) && endpoint.getPortsCount() == wanted.getPortsCount();
+  }
+
+  /// The ids of the overlay networks in which a task of this revision needs addresses.
+  public static List<String> overlays(Service service, long specVersion) {
+    var earlier =
+        service.getSpecVersion() == specVersion ? null : Revisions.find(service, specVersion);
+    return Networks.overlays(
+        earlier == null ? service.getSpec().getTaskTemplate() : earlier.getTask());
+  }
+
+  /// Whether the port is published on the task's own node only.
+  public static boolean isHostMode(PortConfig port) {
+    return port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST;
+  }
+}

@@ -1,0 +1,90 @@
+package dev.skein.manager.fact;
+
+import dev.skein.model.ImageName;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.ImageNames;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The images of services, and the logins for their registries. Pure functions.
+public final class ServiceImages {
+  private ServiceImages() {}
+
+  /// The service with a login for its image's registry, and without logins that it no longer needs.
+  ///
+  /// @param auth empty to keep the login that it has
+  public static Service withAuth(Service service, RegistryAuth auth) {
+    var given = !auth.equals(RegistryAuth.getDefaultInstance());
+    if (!given && service.getRegistryAuthsCount() == 0) {
+      return service;
+    }
+    var auths = new TreeMap<>(service.getRegistryAuthsMap());
+    auths.keySet().retainAll(images(service).map(ImageName::host).toList());
+    if (given) {
+      image(service.getSpec().getTaskTemplate()).ifPresent(image -> auths.put(image.host(), auth));
+    }
+    return service.toBuilder().clearRegistryAuths().putAllRegistryAuths(auths).build();
+  }
+
+  /// The login for a task's image, if the node has yet to prepare that task; else an empty one.
+  public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
+    return Optional.ofNullable(state.task(taskId))
+        .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
+        .flatMap(task -> auth(state.service(task.getServiceId()), task))
+        .orElse(RegistryAuth.getDefaultInstance());
+  }
+
+  private static boolean awaitsImage(Task task) {
+    return TaskStates.wantsToRun(task)
+        && task.getStatus().getStateValue() <= TaskState.TASK_STATE_PREPARING_VALUE;
+  }
+
+  private static Optional<RegistryAuth> auth(@Nullable Service service, Task task) {
+    if (service == null) {
+      return Optional.empty();
+    }
+    return Optional.ofNullable(Revisions.find(service, task.getSpecVersion()))
+        .flatMap(revision -> image(revision.getTask()))
+        .map(image -> service.getRegistryAuthsMap().get(image.host()));
+  }
+
+  /// Those of the images that a service runs, or would run after a rollback.
+  public static ImageNames named(ClusterState state, ImageNames asked) {
+    var candidates = new HashSet<>(asked.getNamesList());
+    var named = ImageNames.newBuilder();
+    for (var service : state.services().values()) {
+      images(service)
+          .map(image -> image.canonical().toString())
+          .filter(candidates::remove)
+          .forEach(named::addNames);
+    }
+    return named.build();
+  }
+
+  private static Stream<ImageName> images(Service service) {
+    return Stream.concat(
+            Stream.of(service.getSpec(), service.getPreviousSpec())
+                .map(ServiceSpec::getTaskTemplate),
+            service.getRevisionsList().stream().map(SpecRevision::getTask))
+        .flatMap(task -> image(task).stream());
+  }
+
+  private static Optional<ImageName> image(TaskSpec task) {
+    var image = task.getContainerSpec().getImage();
+    return TaskContent.isProcess(task) || !ImageName.isValid(image)
+        ? Optional.empty()
+        : Optional.of(ImageName.parse(image));
+  }
+}

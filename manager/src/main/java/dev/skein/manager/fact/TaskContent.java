@@ -1,0 +1,183 @@
+package dev.skein.manager.fact;
+
+import dev.skein.model.Defaults;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Ports;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.EndpointSpec;
+import dev.skein.proto.v1.GenericLimits;
+import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.ResourceRequirements;
+import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.Ulimit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.function.Function;
+
+/// Decides which changes of a service's spec need new tasks: changes that a task can notice,
+/// however the spec is written, and changes of the resources it holds on its node.
+///
+/// | changed | new tasks |
+/// |---|---|
+/// | command, environment, directory, user, container labels, health check, way to stop | yes |
+/// | limits and reservations, networks, endpoint | yes, as in Docker |
+/// | counter of forced updates | yes |
+/// | placement | only if a task may not stay on its node, as in Docker |
+/// | restart policy | no: the managers apply the new one at once |
+/// | a default written out, the order of variables, mounts, ulimits or hosts | no |
+/// | the service's labels, replicas, update and rollback configuration | no |
+public final class TaskContent {
+  private TaskContent() {}
+
+  /// Whether tasks of the spec are host processes rather than containers.
+  public static boolean isProcess(TaskSpec spec) {
+    return spec.getRuntime().equals(Defaults.PROCESS_RUNTIME);
+  }
+
+  /// Whether tasks of both revisions are the same, apart from their placement.
+  public static boolean isSame(SpecRevision a, SpecRevision b) {
+    return content(a.getTask()).equals(content(b.getTask()))
+        && content(a.getEndpoint()).equals(content(b.getEndpoint()));
+  }
+
+  /// Whether a change of its spec gives a service a new revision.
+  public static boolean isNewRevision(ServiceSpec before, ServiceSpec after) {
+    if (revision(before).equals(revision(after))) {
+      return false; // Spares a scaling the canonical forms.
+    }
+    return !before.getTaskTemplate().getPlacement().equals(after.getTaskTemplate().getPlacement())
+        || !isSame(revision(before), revision(after));
+  }
+
+  private static SpecRevision revision(ServiceSpec spec) {
+    return SpecRevision.newBuilder()
+        .setTask(spec.getTaskTemplate())
+        .setEndpoint(spec.getEndpointSpec())
+        .build();
+  }
+
+  /// The part of the spec that a task sees, in canonical form.
+  private static TaskSpec content(TaskSpec spec) {
+    var isProcess = isProcess(spec);
+    return spec.toBuilder()
+        .clearPlacement()
+        .clearRestartPolicy()
+        .clearNetworks()
+        .addAllNetworks(
+            spec.getNetworksList().stream()
+                .sorted(Comparator.comparing(NetworkAttachmentConfig::getTarget))
+                .toList())
+        .setRuntime(isProcess ? Defaults.PROCESS_RUNTIME : Defaults.CONTAINER_RUNTIME)
+        .setContainerSpec(
+            isProcess ? process(spec.getContainerSpec()) : container(spec.getContainerSpec()))
+        .setResources(content(spec.getResources()))
+        .build();
+  }
+
+  /// An image may say how its containers are stopped and checked where the spec does not.
+  private static ContainerSpec container(ContainerSpec spec) {
+    var content =
+        spec.toBuilder()
+            .clearEnv()
+            .addAllEnv(environment(spec.getEnvList()))
+            .clearMounts()
+            .addAllMounts(sorted(spec.getMountsList(), MountSpec::getTarget))
+            .clearUlimits()
+            .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
+            .clearHosts()
+            .addAllHosts(sorted(spec.getHostsList(), line -> line))
+            .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
+    // Docker's client lists them in no fixed order.
+    content
+        .clearSecrets()
+        .addAllSecrets(sorted(spec.getSecretsList(), each -> each.getFile().getName()));
+    content
+        .clearConfigs()
+        .addAllConfigs(sorted(spec.getConfigsList(), each -> each.getFile().getName()));
+    if (Defaults.hasHealthcheck(spec)) {
+      content.setHealthcheck(Defaults.healthcheck(spec.getHealthcheck()));
+    } else if (spec.getHealthcheck().getSerializedSize() == 0) {
+      content.clearHealthcheck();
+    }
+    return content.build();
+  }
+
+  private static <T> List<T> sorted(List<T> all, Function<T, String> key) {
+    return all.stream().sorted(Comparator.comparing(key)).toList();
+  }
+
+  private static ContainerSpec process(ContainerSpec spec) {
+    var content =
+        container(spec).toBuilder()
+            .clearImage()
+            .clearCommand()
+            .addAllCommand(spec.getCommandList())
+            .addAllCommand(spec.getArgsList())
+            .clearArgs()
+            .setStopSignal(signal(Defaults.stopSignal(spec)));
+    return Defaults.hasHealthcheck(spec) ? content.build() : content.clearHealthcheck().build();
+  }
+
+  /// Normalizes the name of a signal, for example to `SIGTERM`.
+  private static String signal(String written) {
+    var name = LetterCase.upper(written);
+    return name.startsWith("SIG") || Character.isDigit(name.charAt(0)) ? name : "SIG" + name;
+  }
+
+  /// A later variable overrides an earlier one of the same name.
+  private static List<String> environment(List<String> variables) {
+    var byName = new LinkedHashMap<String, String>();
+    for (var variable : variables) {
+      var equals = variable.indexOf('=');
+      byName.put(equals < 0 ? variable : variable.substring(0, equals), variable);
+    }
+    return byName.values().stream().sorted().toList();
+  }
+
+  private static ResourceRequirements content(ResourceRequirements resources) {
+    var reserved = resources.getReservations();
+    var generic = new ArrayList<>(reserved.getGenericResourcesList());
+    generic.sort(
+        Comparator.comparing((GenericResource each) -> each.getDiscreteResourceSpec().getKind())
+            .thenComparing(each -> each.getNamedResourceSpec().getKind())
+            .thenComparing(each -> each.getNamedResourceSpec().getValue()));
+    return ResourceRequirements.newBuilder()
+        .setLimits(GenericLimits.newBuilder().mergeFrom(resources.getLimits()))
+        .setReservations(
+            Resources.newBuilder()
+                .mergeFrom(reserved)
+                .clearGenericResources()
+                .addAllGenericResources(generic))
+        .build();
+  }
+
+  private static EndpointSpec content(EndpointSpec endpoint) {
+    var content = Defaults.endpoint(endpoint).toBuilder().clearPorts();
+    for (var port : endpoint.getPortsList()) {
+      content.addPorts(content(port));
+    }
+    return content.build();
+  }
+
+  private static PortConfig content(PortConfig port) {
+    // Options concern only the mesh, so changing them replaces no task.
+    return port.toBuilder()
+        .clearOptions()
+        .setProtocol(Ports.protocol(port))
+        .setPublishMode(
+            Endpoints.isHostMode(port)
+                ? PublishMode.PUBLISH_MODE_HOST
+                : PublishMode.PUBLISH_MODE_INGRESS)
+        .build();
+  }
+}

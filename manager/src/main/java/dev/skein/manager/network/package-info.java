@@ -1,6 +1,0 @@
-/// Overlay networks as the managers see them: which exist, their addresses and members, and what
-/// each node is told of them.
-@NullMarked
-package dev.skein.manager.network;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,193 @@
+package dev.skein.manager.plan.allocate;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.model.Networks;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Endpoint;
+import dev.skein.proto.v1.EndpointMode;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.VirtualIp;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.PersistentMap;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Gives services their virtual IPs, and tasks and one-off containers their addresses. A task in an
+/// overlay network stays NEW until it has them; the first one that waits says why. Also finishes
+/// the removal of networks in which nothing has an address any more.
+///
+/// Nothing is ever given back: an address is free once no object claims it (see [Claims]).
+public final class AddressPlanner implements Planner {
+  /// Tasks of a service that get addresses per round.
+  private static final int TASKS_PER_ROUND = 2_000;
+
+  private final Map<Addresses.Range, Integer> cursors = new HashMap<>();
+  // Services that lacked an address with these claims.
+  private final Set<String> starved = new TreeSet<>();
+  private PersistentMap<String> claims = PersistentMap.empty();
+  private List<Network> leaving = List.of();
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var round = new Round(state, now, new Addresses(state, cursors), Plan.builder());
+    for (var id : toLookAt(state, dirty)) {
+      var service = state.service(id);
+      starved.remove(id);
+      if (service != null && !service.getPendingDelete() && !round.allocate(service)) {
+        starved.add(id);
+      }
+    }
+    dirty.nodes().forEach(round::attachContainers);
+    if (dirty.cluster()) {
+      var networks = state.objects(Kinds.NETWORK);
+      leaving = networks.values().stream().filter(Network::getPendingDelete).toList();
+      cursors.keySet().removeIf(range -> !networks.containsKey(range.networkId()));
+    }
+    for (var network : leaving) {
+      if (!NetworkCatalog.holders(state, network.getId()).iterator().hasNext()) {
+        round.plan.remove(network);
+      }
+    }
+    return round.plan.build();
+  }
+
+  private Set<String> toLookAt(ClusterState state, Dirty dirty) {
+    var ids = new LinkedHashSet<>(dirty.services());
+    if (claims != state.claims()) {
+      claims = state.claims();
+      ids.addAll(starved);
+    }
+    var lineages = dirty.lineages(state);
+    for (var slot : dirty.slots()) {
+      var id = slot.serviceId();
+      if (!ids.contains(id)
+          && (starved.contains(id) || AllocatePlanner.hasNewTask(lineages.of(slot)))) {
+        ids.add(id);
+      }
+    }
+    return ids;
+  }
+
+  private record Round(ClusterState state, Instant now, Addresses addresses, Plan.Builder plan) {
+    /// Returns whether there were enough addresses.
+    boolean allocate(Service service) {
+      // Why the tasks of a revision wait.
+      var reasons = new HashMap<Long, String>();
+      var endpoint = service.getEndpoint().toBuilder();
+      try {
+        setVirtualIps(service.getSpec(), endpoint);
+      } catch (Addresses.Unavailable unavailable) {
+        reasons.put(service.getSpecVersion(), unavailable.reason());
+      }
+      if (!endpoint.getVirtualIpsList().equals(service.getEndpoint().getVirtualIpsList())) {
+        plan.update(service.toBuilder().setEndpoint(endpoint).build());
+      }
+      if (Endpoints.isAllocated(service)) {
+        attachTasks(service, reasons);
+      }
+      return reasons.isEmpty();
+    }
+
+    /// A service keeps its virtual IP for as long as it is in the network.
+    private void setVirtualIps(ServiceSpec spec, Endpoint.Builder endpoint)
+        throws Addresses.Unavailable {
+      var missing = new ArrayList<String>();
+      if (spec.getEndpointSpec().getMode() != EndpointMode.ENDPOINT_MODE_DNSRR) {
+        missing.addAll(Networks.overlays(spec.getTaskTemplate()));
+      }
+      var kept =
+          endpoint.getVirtualIpsList().stream()
+              .filter(ip -> missing.contains(ip.getNetworkId()))
+              .toList();
+      kept.forEach(ip -> missing.remove(ip.getNetworkId()));
+      endpoint.clearVirtualIps().addAllVirtualIps(kept);
+      for (var taken : addresses.take(missing)) {
+        for (var address : taken.getAddressesList()) {
+          endpoint.addVirtualIps(
+              VirtualIp.newBuilder().setNetworkId(taken.getNetworkId()).setAddr(address));
+        }
+      }
+    }
+
+    private void attachTasks(Service service, Map<Long, String> reasons) {
+      var attached = 0;
+      var explained = false;
+      for (var task : state.tasksOfService(service.getId())) {
+        if (task.getStatus().getState() != TaskState.TASK_STATE_NEW
+            || !TaskStates.wantsToRun(task)) {
+          continue;
+        }
+        if (!reasons.containsKey(task.getSpecVersion())) {
+          if (attached++ == TASKS_PER_ROUND) {
+            plan.goOn(Slot.of(task));
+            return;
+          }
+          try {
+            attach(task, Endpoints.overlays(service, task.getSpecVersion()));
+          } catch (Addresses.Unavailable unavailable) {
+            reasons.put(task.getSpecVersion(), unavailable.reason());
+          }
+        }
+        var reason = reasons.get(task.getSpecVersion());
+        if (reason != null && !explained) {
+          explained = true;
+          if (!task.getStatus().getErr().equals(reason)) {
+            plan.observe(
+                task,
+                status(TaskState.TASK_STATE_NEW, "waiting for an address").setErr(reason).build());
+          }
+        }
+      }
+    }
+
+    private void attach(Task task, List<String> networkIds) throws Addresses.Unavailable {
+      if (!networkIds.isEmpty()) {
+        plan.update(
+            task.toBuilder()
+                .addAllAttachments(addresses.take(networkIds))
+                .setStatus(status(TaskState.TASK_STATE_PENDING, "pending task scheduling"))
+                .build());
+      }
+    }
+
+    private TaskStatus.Builder status(TaskState taskState, String message) {
+      return TaskStatus.newBuilder()
+          .setTimestamp(Times.timestamp(now))
+          .setState(taskState)
+          .setMessage(message);
+    }
+
+    void attachContainers(String nodeId) {
+      var node = state.node(nodeId);
+      if (node == null) {
+        return;
+      }
+      var answers = ContainerAttachments.of(node, state, addresses);
+      if (!answers.equals(node.getContainerAttachmentsList())) {
+        plan.update(
+            node.toBuilder()
+                .clearContainerAttachments()
+                .addAllContainerAttachments(answers)
+                .build());
+      }
+    }
+  }
+}

@@ -1,0 +1,130 @@
+package dev.skein.manager.plan.allocate;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/// Allocates published ports to services, then releases their tasks for scheduling. Until then, the
+/// status of a service's first task says what it waits for. [AddressPlanner] releases the tasks in
+/// overlay networks.
+public final class AllocatePlanner implements Planner {
+  /// Tasks of a service released per round.
+  private static final int RELEASED_PER_ROUND = 4_000;
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var plan = Plan.builder();
+    var ports = new PublishedPorts(state);
+    for (var id : toLookAt(state, dirty)) {
+      var service = state.service(id);
+      if (service != null && !service.getPendingDelete()) {
+        allocate(service, ports, state, now, plan);
+      }
+    }
+    return plan.build();
+  }
+
+  /// The services to examine. A changed service may have freed ports, so all that wait for ports
+  /// are examined with it. A new task of a waiting service must be told the reason, and a service
+  /// with ports may have more tasks to release than fit into one round.
+  private static Set<String> toLookAt(ClusterState state, Dirty dirty) {
+    var ids = new LinkedHashSet<>(dirty.services());
+    var lineages = dirty.lineages(state);
+    for (var slot : dirty.slots()) {
+      var service = ids.contains(slot.serviceId()) ? null : state.service(slot.serviceId());
+      if (service != null && (!Endpoints.isAllocated(service) || hasNewTask(lineages.of(slot)))) {
+        ids.add(service.getId());
+      }
+    }
+    if (!dirty.services().isEmpty() && !dirty.everything()) {
+      for (var service : state.services().values()) {
+        if (!Endpoints.isAllocated(service)) {
+          ids.add(service.getId());
+        }
+      }
+    }
+    return ids;
+  }
+
+  static boolean hasNewTask(Lineage slot) {
+    for (var task : slot.tasks()) {
+      if (task.getStatus().getState() == TaskState.TASK_STATE_NEW) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void allocate(
+      Service service, PublishedPorts ports, ClusterState state, Instant now, Plan.Builder plan) {
+    if (Endpoints.isAllocated(service)) {
+      release(service, state, now, plan);
+      return;
+    }
+    switch (ports.allocate(service)) {
+      case PublishedPorts.Allocated(var allocated) -> {
+        plan.update(
+            service.toBuilder()
+                .setEndpoint(
+                    service.getEndpoint().toBuilder()
+                        .clearPorts()
+                        .setSpec(service.getSpec().getEndpointSpec())
+                        .addAllPorts(allocated))
+                .build());
+        release(service, state, now, plan);
+      }
+      case PublishedPorts.Refused(var reason) -> explain(service, reason, state, now, plan);
+    }
+  }
+
+  private static void release(Service service, ClusterState state, Instant now, Plan.Builder plan) {
+    var released = 0;
+    for (var task : state.tasksOfService(service.getId())) {
+      if (task.getStatus().getState() == TaskState.TASK_STATE_NEW
+          && Endpoints.overlays(service, task.getSpecVersion()).isEmpty()) {
+        if (released++ == RELEASED_PER_ROUND) {
+          plan.goOn(Slot.of(task));
+          return;
+        }
+        plan.observe(
+            task,
+            TaskStatus.newBuilder()
+                .setTimestamp(Times.timestamp(now))
+                .setState(TaskState.TASK_STATE_PENDING)
+                .setMessage("pending task scheduling")
+                .build());
+      }
+    }
+  }
+
+  private static void explain(
+      Service service, String reason, ClusterState state, Instant now, Plan.Builder plan) {
+    for (var task : state.tasksOfService(service.getId())) {
+      if (task.getStatus().getState() == TaskState.TASK_STATE_NEW && TaskStates.wantsToRun(task)) {
+        if (!task.getStatus().getErr().equals(reason)) {
+          plan.observe(
+              task,
+              TaskStatus.newBuilder()
+                  .setTimestamp(Times.timestamp(now))
+                  .setState(TaskState.TASK_STATE_NEW)
+                  .setMessage("waiting for its published ports")
+                  .setErr(reason)
+                  .build());
+        }
+        return;
+      }
+    }
+  }
+}

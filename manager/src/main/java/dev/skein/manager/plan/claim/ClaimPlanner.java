@@ -1,0 +1,201 @@
+package dev.skein.manager.plan.claim;
+
+import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiPredicate;
+import java.util.stream.Stream;
+
+/// Records on each node which replicas last started there with a local volume. The record outlives
+/// task history and the service itself, and passes to the new node of a machine that left and
+/// joined again. Nodes have no other say in it, so no member can attract another member's tasks.
+///
+/// Runs before the planners that replace tasks.
+public final class ClaimPlanner implements Planner {
+
+  /// Room for the claims of one node. Those of removed services give way, then new ones are
+  /// dropped.
+  public static final int BYTES_PER_NODE = 64 << 10;
+
+  private record Key(String service, String volume) {}
+
+  private final BiPredicate<Service, Node> allows;
+
+  /// @param allows whether a node satisfies a service's constraints
+  public ClaimPlanner(BiPredicate<Service, Node> allows) {
+    this.allows = allows;
+  }
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var plan = Plan.builder();
+    var uses = uses(state, dirty);
+    if (uses.isEmpty() && dirty.nodes().isEmpty()) {
+      return plan.build();
+    }
+    var holders = ClaimHolders.of(state);
+    var claims = new HashMap<String, List<VolumeClaim>>();
+    holders.forEach(node -> claims.put(node.getId(), claims(node, uses)));
+    inherit(state, holders, claims);
+    var removed = new ArrayList<Node>();
+    for (var node : holders) {
+      var kept = bounded(claims.getOrDefault(node.getId(), List.of()), state);
+      if (state.node(node.getId()) == null) {
+        if (!kept.isEmpty()) {
+          removed.add(with(node, kept));
+        }
+      } else if (!kept.equals(node.getVolumeClaimsList())) {
+        plan.update(with(node, kept));
+      }
+    }
+    var cluster = state.cluster();
+    if (cluster != null && !removed.equals(cluster.getRemovedNodesList())) {
+      plan.update(cluster.toBuilder().clearRemovedNodes().addAllRemovedNodes(removed).build());
+    }
+    return plan.build();
+  }
+
+  private static Node with(Node node, List<VolumeClaim> claims) {
+    return node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build();
+  }
+
+  /// Gives the claims of each machine's former nodes to its present node. A former node keeps them
+  /// until the heir's are stored, because a plan's changes may be committed one by one.
+  private void inherit(
+      ClusterState state, List<Node> holders, Map<String, List<VolumeClaim>> claims) {
+    for (var former : holders) {
+      var left = claims.getOrDefault(former.getId(), List.of());
+      var heir = left.isEmpty() ? null : ClaimHolders.heir(state, former);
+      if (heir == null) {
+        continue;
+      }
+      var held = left.stream().filter(claim -> wouldRelease(state, claim, former, heir)).toList();
+      var passed = left.stream().filter(claim -> !held.contains(claim)).toList();
+      claims.merge(heir.getId(), passed, ClaimPlanner::merged);
+      var stored = heir.getVolumeClaimsList();
+      if (merged(stored, passed).equals(stored)) {
+        claims.put(former.getId(), held);
+      }
+    }
+  }
+
+  /// A new node lacks the labels, and may lack the role, that a constraint asks for. A claim on it
+  /// would tie nothing, and the replica would start elsewhere without its data.
+  private boolean wouldRelease(ClusterState state, VolumeClaim claim, Node former, Node heir) {
+    var service = state.serviceByName(claim.getService());
+    return service != null && allows.test(service, former) && !allows.test(service, heir);
+  }
+
+  private static List<VolumeClaim> merged(List<VolumeClaim> first, List<VolumeClaim> second) {
+    return claims(slots(Stream.concat(first.stream(), second.stream()).toList()));
+  }
+
+  private static Map<Key, Set<Integer>> slots(List<VolumeClaim> claims) {
+    var slots = new LinkedHashMap<Key, Set<Integer>>();
+    for (var claim : claims) {
+      slots
+          .computeIfAbsent(new Key(claim.getService(), claim.getVolume()), _ -> new TreeSet<>())
+          .addAll(claim.getSlotsList());
+    }
+    return slots;
+  }
+
+  /// For each volume of the changed slots, the node on which each slot uses it now.
+  private static Map<Key, Map<Integer, String>> uses(ClusterState state, Dirty dirty) {
+    var uses = new LinkedHashMap<Key, Map<Integer, String>>();
+    for (var slot : dirty.slots()) {
+      var service = state.service(slot.serviceId());
+      if (service == null
+          || slot.isOfGlobalService()
+          || (service.getRevisionsCount() == 0
+              && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0)) {
+        continue;
+      }
+      // The newest task wins, also where the runs of a job overlap.
+      for (var task : dirty.lineages(state).of(slot).tasks()) {
+        var revision = Revisions.find(service, task.getSpecVersion());
+        if (revision != null
+            && TaskStates.wantsToRun(task)
+            && hasStarted(task)
+            && task.getSlot() <= VolumeHomes.SLOT_MAX) {
+          for (var volume : VolumeHomes.volumesOf(revision.getTask())) {
+            uses.computeIfAbsent(new Key(service.getSpec().getName(), volume), _ -> new HashMap<>())
+                .put(task.getSlot(), task.getNodeId());
+          }
+        }
+      }
+    }
+    return uses;
+  }
+
+  /// A task may write before it is healthy.
+  private static boolean hasStarted(Task task) {
+    return task.hasRunningSince() || task.getStatus().hasContainerStatus();
+  }
+
+  private static List<VolumeClaim> claims(Node node, Map<Key, Map<Integer, String>> uses) {
+    if (uses.isEmpty()) {
+      return node.getVolumeClaimsList();
+    }
+    var slots = slots(node.getVolumeClaimsList());
+    uses.forEach(
+        (key, nodes) -> {
+          var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
+          here.removeAll(nodes.keySet());
+          nodes.keySet().stream()
+              .filter(slot -> node.getId().equals(nodes.get(slot)))
+              .forEach(here::add);
+        });
+    return claims(slots);
+  }
+
+  private static List<VolumeClaim> claims(Map<Key, Set<Integer>> slots) {
+    return slots.entrySet().stream()
+        .filter(entry -> !entry.getValue().isEmpty())
+        .map(
+            entry ->
+                VolumeClaim.newBuilder()
+                    .setService(entry.getKey().service())
+                    .setVolume(entry.getKey().volume())
+                    .addAllSlots(entry.getValue())
+                    .build())
+        .toList();
+  }
+
+  private static List<VolumeClaim> bounded(List<VolumeClaim> claims, ClusterState state) {
+    var excess = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum() - BYTES_PER_NODE;
+    var kept = new ArrayList<VolumeClaim>();
+    for (var claim : claims) {
+      if (excess > 0 && isObsolete(claim, state)) {
+        excess -= claim.getSerializedSize();
+      } else {
+        kept.add(claim);
+      }
+    }
+    while (excess > 0) {
+      excess -= kept.removeLast().getSerializedSize();
+    }
+    return kept;
+  }
+
+  private static boolean isObsolete(VolumeClaim claim, ClusterState state) {
+    return state.serviceByName(claim.getService()) == null;
+  }
+}

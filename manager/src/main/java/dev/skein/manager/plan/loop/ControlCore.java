@@ -1,0 +1,198 @@
+package dev.skein.manager.plan.loop;
+
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.Wake;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Outcome;
+import dev.skein.state.Resync;
+import dev.skein.state.WatchEvent;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// The leader's control loop without its thread: takes commits and the time, returns change sets to
+/// propose. Each planner sees the changes of those before it, so one round can create a task and
+/// place it on a node.
+///
+/// Rounds are bounded: one examines [#SLOTS_PER_ROUND] slots, and planners leave surplus changes
+/// for later rounds. Other changes are committed and observed between rounds, so that nothing is
+/// begun that is no longer wanted.
+///
+/// The caller proposes the result of [#plan]. It plans again only when all outcomes are known and
+/// their commits were passed to [#observe]. Owned by one thread.
+public final class ControlCore {
+  /// Maximum lead of an earlier leader's clock that this leader adopts, to keep tasks in order.
+  static final Duration CLOCK_SKEW_MAX = Wait.AHEAD_MAX;
+
+  /// Slots examined per round. The planners change fewer on average, or their own changes would
+  /// leave no time for others.
+  static final int SLOTS_PER_ROUND = 10_000;
+
+  private final List<Planner> planners;
+  private final TreeMap<Instant, List<DirtyKey>> alarms = new TreeMap<>();
+  private final Map<DirtyKey, Instant> alarmOf = new HashMap<>();
+  private ClusterState state;
+  private Dirty dirty;
+  private final SlotBacklog backlog = new SlotBacklog();
+  private final SizeGuard sizes = new SizeGuard();
+  // The latest time written by an earlier leader; null once [#time] has used it.
+  private @Nullable Instant newest;
+  private Duration ahead = Duration.ZERO;
+  // The latest reading of the caller's clock since everything was examined.
+  private Instant latest = Instant.MIN;
+
+  /// Starts from a state with everything to be examined.
+  ///
+  /// @param planners new instances, in running order
+  public ControlCore(List<Planner> planners, ClusterState state) {
+    this.planners = List.copyOf(planners);
+    this.state = state;
+    this.dirty = Dirty.everythingIn(state);
+    this.newest = newestIn(state);
+  }
+
+  /// The last state observed.
+  public ClusterState state() {
+    return state;
+  }
+
+  /// Records committed changes.
+  public void observe(WatchEvent event) {
+    switch (event) {
+      case Commit commit -> commit.changes().forEach(dirty::mark);
+      case Resync(var after) -> startOver(after);
+    }
+    state = event.after();
+  }
+
+  /// Starts again from a state with everything to be examined, when commits may have been missed.
+  public void startOver(ClusterState after) {
+    state = after;
+    dirty = Dirty.everythingIn(after);
+    backlog.clear();
+    newest = newestIn(after);
+  }
+
+  /// When to call [#plan] next without a new commit; null for never.
+  public @Nullable Instant wakeAt() {
+    return alarms.isEmpty() ? null : alarms.firstKey().minus(ahead);
+  }
+
+  /// The keys that planners want to examine again, and when; for display and tests.
+  public Map<DirtyKey, Instant> alarms() {
+    return Collections.unmodifiableMap(alarmOf);
+  }
+
+  /// Whether [#plan] has something to examine.
+  public boolean hasWork(Instant clock) {
+    notice(clock);
+    var wakeAt = wakeAt();
+    return !dirty.isClean() || !backlog.isEmpty() || (wakeAt != null && !clock.isBefore(wakeAt));
+  }
+
+  /// Runs all planners once over everything dirty or due, up to the limit of a round.
+  ///
+  /// @param clock the caller's clock
+  /// @return sets to propose in order; empty when nothing examined needs a change. [#hasWork] tells
+  ///     whether there is more.
+  /// @throws IllegalStateException if a planner's changes do not fit the state it was given
+  public List<ChangeSet> plan(Instant clock) {
+    notice(clock);
+    var now = time(clock);
+    while (!alarms.isEmpty() && !now.isBefore(alarms.firstKey())) {
+      for (var key : alarms.pollFirstEntry().getValue()) {
+        alarmOf.remove(key);
+        dirty.mark(key);
+      }
+    }
+    if (dirty.isClean() && backlog.isEmpty()) {
+      return List.of();
+    }
+    var changed = dirty;
+    dirty = new Dirty();
+    changed.markSlotsOfNodes(state);
+    backlog.addAll(changed.slots());
+    changed.limitSlots(backlog.take(SLOTS_PER_ROUND));
+    var merge = new ChangeMerge();
+    var working = state;
+    for (var planner : planners) {
+      var plan = sizes.fitting(planner.plan(working, changed, now), working);
+      plan.wakes().forEach(this::setAlarm);
+      if (!plan.changes().isEmpty()) {
+        var applied =
+            working.apply(working.index() + 1, List.of(ChangeSets.of(now, plan.changes())));
+        if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+          throw new IllegalStateException(
+              planner.getClass().getSimpleName() + " made an invalid plan: " + message);
+        }
+        working = applied.state();
+        for (var change : applied.changes()) {
+          changed.mark(change);
+          merge.add(change);
+          // Examine these objects again, whatever becomes of the proposals.
+          dirty.mark(change);
+        }
+      }
+    }
+    return merge.toSets(now);
+  }
+
+  /// Examines everything again if the clock was set back: the alarms' times would not come soon.
+  private void notice(Instant clock) {
+    if (latest.isAfter(Instant.MIN) && clock.isBefore(latest.minus(CLOCK_SKEW_MAX))) {
+      alarms.clear();
+      alarmOf.clear();
+      startOver(state);
+      latest = clock;
+    } else if (clock.isAfter(latest)) {
+      latest = clock;
+    }
+  }
+
+  private void setAlarm(Wake wake) {
+    var earlier = alarmOf.get(wake.key());
+    if (earlier != null && !wake.at().isBefore(earlier)) {
+      return;
+    }
+    if (earlier != null) {
+      var keys = alarms.get(earlier);
+      if (keys != null && keys.remove(wake.key()) && keys.isEmpty()) {
+        alarms.remove(earlier);
+      }
+    }
+    alarmOf.put(wake.key(), wake.at());
+    alarms.computeIfAbsent(wake.at(), at -> new ArrayList<>(1)).add(wake.key());
+  }
+
+  /// The leader's time: the clock, plus the lead of an earlier leader's clock.
+  public Instant time(Instant clock) {
+    if (newest != null) {
+      var behind = Duration.between(clock, newest);
+      ahead = behind.isPositive() && behind.compareTo(CLOCK_SKEW_MAX) <= 0 ? behind : Duration.ZERO;
+      newest = null;
+    }
+    return clock.plus(ahead);
+  }
+
+  private static @Nullable Instant newestIn(ClusterState state) {
+    Instant newest = null;
+    for (var task : state.tasks().values()) {
+      var updated = Times.instant(task.getUpdatedAt());
+      newest = newest == null || updated.isAfter(newest) ? updated : newest;
+    }
+    return newest;
+  }
+}

@@ -1,0 +1,49 @@
+package dev.skein.manager.plan.loop;
+
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.allocate.AddressPlanner;
+import dev.skein.manager.plan.allocate.AllocatePlanner;
+import dev.skein.manager.plan.claim.ClaimPlanner;
+import dev.skein.manager.plan.cluster.FeaturePlanner;
+import dev.skein.manager.plan.cluster.RotationPlanner;
+import dev.skein.manager.plan.reap.ReapPlanner;
+import dev.skein.manager.plan.reap.VersionPlanner;
+import dev.skein.manager.plan.rearrange.RearrangePlanner;
+import dev.skein.manager.plan.reconcile.ReconcilePlanner;
+import dev.skein.manager.plan.reconcile.RunPlanner;
+import dev.skein.manager.plan.restart.EvictPlanner;
+import dev.skein.manager.plan.restart.RestartPlanner;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.manager.plan.schedule.SchedulePlanner;
+import dev.skein.manager.plan.update.UpdatePlanner;
+import dev.skein.model.Features;
+import dev.skein.state.IdSource;
+import java.util.List;
+
+/// The planners in running order.
+public final class Planners {
+  private Planners() {}
+
+  /// Creates planners for one [ControlCore] or [ControlLoop].
+  ///
+  /// @param ids creates the ids of new tasks and rearrangements
+  public static List<Planner> create(IdSource ids) {
+    var tasks = new TaskFactory(ids);
+    return List.of(
+        new FeaturePlanner(Features.PROGRAM),
+        new ClaimPlanner((service, node) -> Requirements.of(service).constraintsHold(node)),
+        new RotationPlanner(),
+        new AllocatePlanner(),
+        new AddressPlanner(),
+        new RunPlanner(),
+        new ReconcilePlanner(tasks),
+        new RearrangePlanner(tasks, ids),
+        new RestartPlanner(tasks),
+        new EvictPlanner(tasks),
+        new UpdatePlanner(tasks),
+        new SchedulePlanner(),
+        new ReapPlanner(),
+        new VersionPlanner());
+  }
+}

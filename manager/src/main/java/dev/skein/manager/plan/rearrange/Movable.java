@@ -1,0 +1,65 @@
+package dev.skein.manager.plan.rearrange;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Move;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.util.HashSet;
+
+/// Decides which tasks may be moved: running replicas that are alone in their slot.
+final class Movable {
+  private Movable() {}
+
+  /// Whether the service's replicas may be moved at all. Tasks of global services belong to their
+  /// nodes, and so do replicas with local volumes.
+  static boolean isMovable(Service service) {
+    return !service.getPendingDelete()
+        && Defaults.isReplicated(service.getSpec())
+        && !VolumeHomes.binds(service);
+  }
+
+  /// Whether a task on another node may take over from this one now.
+  static boolean isMovable(Task task, ClusterState state) {
+    if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
+        || !TaskStates.wantsToRun(task)
+        || task.getSlot() == 0
+        // Only the scheduler can assign another node's generic resources.
+        || task.getGenericResourcesCount() > 0
+        || Lineage.isLost(task, state)) {
+      return false;
+    }
+    var service = state.service(task.getServiceId());
+    return service != null
+        && isMovable(service)
+        && Lineage.of(state, Slot.of(task)).filling().size() == 1;
+  }
+
+  /// The number of wanted replicas that do not run.
+  static long missing(Service service, ClusterState state) {
+    var running = new HashSet<Integer>();
+    for (var task : state.tasksOfService(service.getId())) {
+      if (task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+          && TaskStates.wantsToRun(task)
+          && !Lineage.isLost(task, state)) {
+        running.add(task.getSlot());
+      }
+    }
+    return Math.max(0, Defaults.replicas(service.getSpec()) - running.size());
+  }
+
+  static Move move(Task task, String toNodeId) {
+    return Move.newBuilder()
+        .setTaskId(task.getId())
+        .setServiceId(task.getServiceId())
+        .setSlot(task.getSlot())
+        .setFromNodeId(task.getNodeId())
+        .setToNodeId(toNodeId)
+        .build();
+  }
+}

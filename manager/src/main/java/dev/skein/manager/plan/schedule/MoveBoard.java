@@ -1,0 +1,80 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// The tasks on the nodes of a state, to try out moves. Moves only affect this board. Nodes are
+/// loaded when first asked about. Owned by one thread.
+public final class MoveBoard {
+  private final ClusterState state;
+  private final Occupancy occupancy = new Occupancy();
+  private final Set<String> loaded = new HashSet<>();
+  private final Map<String, ServiceRevisions> services = new HashMap<>();
+
+  public MoveBoard(ClusterState state) {
+    this.state = state;
+  }
+
+  private NodeUse use(String nodeId) {
+    if (loaded.add(nodeId)) {
+      occupancy.load(state, nodeId);
+    }
+    return occupancy.of(nodeId);
+  }
+
+  /// A service with the requirements of its revisions; null when it is gone.
+  public @Nullable ServiceRevisions revisions(String serviceId) {
+    var known = services.get(serviceId);
+    if (known == null) {
+      var service = state.service(serviceId);
+      if (service == null) {
+        return null;
+      }
+      known = new ServiceRevisions(service);
+      services.put(serviceId, known);
+    }
+    return known;
+  }
+
+  /// Whether the scheduler would place a task like this one on the node, and leave it there.
+  public boolean mayTake(Node node, Task task) {
+    var revisions = revisions(task.getServiceId());
+    if (revisions == null || revisions.requirementsOf(task).refusalOf(node) != null) {
+      return false;
+    }
+    var use = use(node.getId());
+    var asked = occupancy.requirementsOf(task, state);
+    return asked.refusalOf(node) == null
+        && use.refusalOf(node, Occupancy.group(task), asked) == null;
+  }
+
+  /// Moves a task to another node.
+  public void move(Task task, String fromNodeId, String toNodeId) {
+    use(fromNodeId);
+    use(toNodeId);
+    occupancy.giveBack(fromNodeId, task);
+    occupancy.take(toNodeId, task);
+  }
+
+  /// Adds a task that will come to a node while another like it stays where it is.
+  public void add(Task task, String toNodeId) {
+    use(toNodeId);
+    occupancy.take(toNodeId, task);
+  }
+
+  /// The number of a service's tasks on the node, without those that stop.
+  public int tasksOf(String serviceId, String nodeId) {
+    return use(nodeId).tasksOf(serviceId);
+  }
+
+  /// The number of tasks on the node, without those that stop.
+  public int tasks(String nodeId) {
+    return use(nodeId).taskCount();
+  }
+}

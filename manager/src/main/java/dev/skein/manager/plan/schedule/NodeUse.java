@@ -1,0 +1,202 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Resources;
+import java.math.BigDecimal;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The resources that a node's tasks use. Owned by its [Occupancy].
+final class NodeUse {
+  /// How long a failure counts against a node, and how many it takes to count. SwarmKit's values.
+  static final Duration FAILURE_MEMORY = Duration.ofMinutes(5);
+
+  static final int FAILURES_MIN = 5;
+
+  /// Tasks of one revision of a service that a node may have before they run. More would not run
+  /// earlier, but each costs the leader its reports, and a node that starts thousands at once has
+  /// no time for anything else.
+  static final int STARTING_MAX = 100;
+
+  private static final int NANO_DIGITS = 9;
+  private static final int MEBIBYTE_BITS = 20;
+
+  private long nanoCpus;
+  private long memoryBytes;
+  private final GenericUse genericUse = new GenericUse();
+  private int taskCount;
+  private final Map<String, Integer> tasksOfService = new HashMap<>();
+  private final Map<Group, Integer> starting = new HashMap<>();
+  private final Map<HostPort, Integer> hostPorts = new HashMap<>();
+  private final Map<Group, Map<String, Instant>> failures = new HashMap<>();
+
+  /// Tasks that may go to the same nodes: those of one revision of a service.
+  record Group(String serviceId, long specVersion) implements Comparable<Group> {
+    @Override
+    public int compareTo(Group other) {
+      var byService = serviceId.compareTo(other.serviceId);
+      return byService != 0 ? byService : Long.compare(specVersion, other.specVersion);
+    }
+  }
+
+  /// Reserves what a task needs or, with -1, gives it back.
+  ///
+  /// @param generic the generic resources that the task holds
+  void reserve(Requirements requirements, List<GenericResource> generic, int sign) {
+    genericUse.account(generic, sign);
+    nanoCpus += sign * requirements.reservations().getNanoCpus();
+    memoryBytes += sign * requirements.reservations().getMemoryBytes();
+    for (var port : requirements.hostPorts()) {
+      add(hostPorts, port, sign);
+    }
+  }
+
+  /// Counts a task that is to run, for spreading.
+  void count(String serviceId, int sign) {
+    taskCount += sign;
+    add(tasksOfService, serviceId, sign);
+  }
+
+  /// Counts a task that was assigned and does not run yet.
+  void countStarting(Group group, int sign) {
+    add(starting, group, sign);
+  }
+
+  /// Whether the node has to start the group's tasks that it has before it gets more. A service's
+  /// next revision does not wait for a broken one.
+  boolean isStarting(Group group) {
+    return starting.getOrDefault(group, 0) >= STARTING_MAX;
+  }
+
+  void addFailure(Group group, String taskId, Instant at) {
+    failures.computeIfAbsent(group, g -> new HashMap<>(2)).put(taskId, at);
+  }
+
+  void removeFailure(Group group, String taskId) {
+    var ofGroup = failures.get(group);
+    if (ofGroup != null && ofGroup.remove(taskId) != null && ofGroup.isEmpty()) {
+      failures.remove(group);
+    }
+  }
+
+  private static <K> void add(Map<K, Integer> counts, K key, int sign) {
+    counts.merge(key, sign, (a, b) -> a + b == 0 ? null : a + b);
+  }
+
+  int taskCount() {
+    return taskCount;
+  }
+
+  int tasksOf(String serviceId) {
+    return tasksOfService.getOrDefault(serviceId, 0);
+  }
+
+  /// The recent failures that count against the node: 0 if fewer than [#FAILURES_MIN].
+  int failuresOf(Group group, Instant now) {
+    var ofGroup = failures.get(group);
+    if (ofGroup == null) {
+      return 0;
+    }
+    var since = now.minus(FAILURE_MEMORY);
+    var recent = 0;
+    for (var at : ofGroup.values()) {
+      if (at.isAfter(since)) {
+        recent++;
+      }
+    }
+    return recent < FAILURES_MIN ? 0 : recent;
+  }
+
+  /// The generic resources that one more such task gets.
+  List<GenericResource> claim(Node node, Requirements requirements) {
+    return genericUse.claim(node.getDescription().getResources(), requirements.reservations());
+  }
+
+  /// The node's load with one more such task.
+  Load loadWith(Node node, Requirements requirements) {
+    var capacity = node.getDescription().getResources();
+    var wanted = requirements.reservations();
+    return new Load(
+            share(nanoCpus, capacity.getNanoCpus()),
+            share(memoryBytes, capacity.getMemoryBytes()),
+            share(wanted.getNanoCpus(), capacity.getNanoCpus()),
+            share(wanted.getMemoryBytes(), capacity.getMemoryBytes()))
+        .withOneMore();
+  }
+
+  private static double share(long part, long whole) {
+    return whole <= 0 ? 0 : (double) part / whole;
+  }
+
+  /// The resource that is too scarce for one more task, in words, for example `0.5 of 4 CPUs are
+  /// free, it needs 1`.
+  String shortage(Node node, Requirements requirements) {
+    var capacity = node.getDescription().getResources();
+    var wanted = requirements.reservations();
+    if (isFull(node)) {
+      return "it has %d tasks, as many as it can run".formatted(taskCount);
+    }
+    if (!fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())) {
+      return "%s of %s CPUs are free, it needs %s"
+          .formatted(
+              cpus(capacity.getNanoCpus() - nanoCpus),
+              cpus(capacity.getNanoCpus()),
+              cpus(wanted.getNanoCpus()));
+    }
+    if (!fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())) {
+      return "%s of %s of memory are free, it needs %s"
+          .formatted(
+              mebibytes(capacity.getMemoryBytes() - memoryBytes),
+              mebibytes(capacity.getMemoryBytes()),
+              mebibytes(wanted.getMemoryBytes()));
+    }
+    return genericUse.shortage(capacity, wanted);
+  }
+
+  private static String cpus(long nanoCpus) {
+    return BigDecimal.valueOf(nanoCpus, NANO_DIGITS).stripTrailingZeros().toPlainString();
+  }
+
+  private static String mebibytes(long bytes) {
+    return (bytes >> MEBIBYTE_BITS) + " MiB";
+  }
+
+  /// Why the node has no room for one more task of the group; null when it has.
+  @Nullable Refusal refusalOf(Node node, Group group, Requirements requirements) {
+    if (isFull(node)
+        || !hasRoom(node.getDescription().getResources(), requirements.reservations())) {
+      return Refusal.RESOURCES;
+    }
+    for (var port : requirements.hostPorts()) {
+      if (hostPorts.containsKey(port)) {
+        return Refusal.HOST_PORT;
+      }
+    }
+    var max = requirements.maxReplicasPerNode();
+    if (max > 0 && tasksOf(group.serviceId()) >= max) {
+      return Refusal.MAX_REPLICAS;
+    }
+    return isStarting(group) ? Refusal.STARTING : null;
+  }
+
+  /// Whether the node has as many tasks as its machine can run, whatever they reserve.
+  private boolean isFull(Node node) {
+    var max = node.getDescription().getMaxTasks();
+    return max > 0 && taskCount >= max;
+  }
+
+  private boolean hasRoom(Resources capacity, Resources wanted) {
+    return fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())
+        && fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())
+        && genericUse.shortOf(capacity, wanted) == null;
+  }
+
+  private static boolean fits(long used, long wanted, long capacity) {
+    return wanted == 0 || used + wanted <= capacity;
+  }
+}

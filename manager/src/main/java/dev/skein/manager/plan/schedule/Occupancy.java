@@ -1,0 +1,242 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The resources used on all nodes, and the tasks that wait for a node. Derived from a state, and
+/// updated to the next by the tasks that differ. Owned by the planning thread.
+final class Occupancy {
+  private ClusterState state = ClusterState.empty();
+  private final Map<String, NodeUse> nodes = new HashMap<>();
+  private final SortedMap<NodeUse.Group, SortedSet<Waiting>> waiting = new TreeMap<>();
+  private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
+  private boolean roomMade;
+
+  private record Waiting(int slot, String taskId) implements Comparable<Waiting> {
+    @Override
+    public int compareTo(Waiting other) {
+      return slot != other.slot
+          ? Integer.compare(slot, other.slot)
+          : taskId.compareTo(other.taskId);
+    }
+  }
+
+  /// Moves on to another state.
+  ///
+  /// @param dirty contains every task that differs between the last state and this one
+  void moveTo(ClusterState next, Dirty dirty) {
+    roomMade = dirty.everything();
+    if (dirty.everything()) {
+      state = ClusterState.empty();
+      nodes.clear();
+      waiting.clear();
+      requirements.clear();
+    }
+    var before = state;
+    for (var id : dirty.tasks()) {
+      var old = before.task(id);
+      var task = next.task(id);
+      roomMade |=
+          old != null
+              && isStarting(old)
+              && of(old.getNodeId()).isStarting(group(old))
+              && (task == null || !isStarting(task));
+      if (old != null) {
+        account(old, before, -1);
+      }
+      if (task != null) {
+        account(task, next, 1);
+      }
+      roomMade |= old != null && gaveBack(old, task);
+    }
+    for (var id : dirty.services()) {
+      var service = next.service(id);
+      if (service == null) {
+        requirements.keySet().removeIf(group -> group.serviceId().equals(id));
+        continue;
+      }
+      for (var revision : service.getRevisionsList()) {
+        requirements.computeIfPresent(
+            new NodeUse.Group(id, revision.getVersion()),
+            (group, earlier) -> Requirements.of(revision(group, next)));
+      }
+    }
+    state = next;
+  }
+
+  /// Loads one node's tasks only, to examine a few nodes of a state.
+  void load(ClusterState at, String nodeId) {
+    state = at;
+    for (var task : at.tasksOfNode(nodeId)) {
+      account(task, at, 1);
+    }
+  }
+
+  /// Whether the last move may have freed room on a node.
+  boolean roomMade() {
+    return roomMade;
+  }
+
+  /// The groups with tasks that wait for a node.
+  Set<NodeUse.Group> waiting() {
+    return waiting.keySet();
+  }
+
+  /// The waiting groups of one service.
+  Set<NodeUse.Group> waitingOf(String serviceId) {
+    return waiting
+        .subMap(
+            new NodeUse.Group(serviceId, Long.MIN_VALUE),
+            new NodeUse.Group(serviceId, Long.MAX_VALUE))
+        .keySet();
+  }
+
+  /// The tasks of a group that wait for a node, by slot; looked up during the iteration.
+  Stream<Task> tasks(NodeUse.Group group) {
+    return waiting.getOrDefault(group, Collections.emptySortedSet()).stream()
+        .map(each -> state.task(each.taskId()))
+        .filter(Objects::nonNull);
+  }
+
+  NodeUse of(String nodeId) {
+    return nodes.computeIfAbsent(nodeId, id -> new NodeUse());
+  }
+
+  /// Reserves room for a task on a node, as if it were assigned; [#giveBack] undoes that.
+  void take(String nodeId, Task task) {
+    reserve(nodeId, task, 1);
+  }
+
+  void giveBack(String nodeId, Task task) {
+    reserve(nodeId, task, -1);
+  }
+
+  private void reserve(String nodeId, Task task, int sign) {
+    var use = of(nodeId);
+    use.reserve(requirementsOf(task, state), task.getGenericResourcesList(), sign);
+    use.count(task.getServiceId(), sign);
+    if (!runs(task)) {
+      use.countStarting(group(task), sign);
+    }
+  }
+
+  static boolean isWaiting(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_PENDING
+        && TaskStates.wantsToRun(task);
+  }
+
+  private static boolean reserves(Task task) {
+    var status = task.getStatus().getState();
+    return !TaskStates.isBefore(status, TaskState.TASK_STATE_ASSIGNED)
+        && !TaskStates.isTerminal(status);
+  }
+
+  /// A stopping task still holds its reservation, but no longer counts as a copy.
+  private static boolean counts(Task task) {
+    return reserves(task) && TaskStates.wantsToRun(task);
+  }
+
+  private static boolean isStarting(Task task) {
+    return counts(task) && !runs(task);
+  }
+
+  /// Whether the node has nothing to do for the task's start: it runs, or is prepared and waits for
+  /// its restart delay or for its predecessor to stop.
+  private static boolean runs(Task task) {
+    var state = task.getStatus().getState();
+    return state == TaskState.TASK_STATE_RUNNING
+        || (state == TaskState.TASK_STATE_READY && task.getDesiredState() == state);
+  }
+
+  private static boolean gaveBack(Task before, @Nullable Task after) {
+    var reservation = reserves(before) && (after == null || !reserves(after));
+    var copy = counts(before) && (after == null || !counts(after));
+    return reservation || copy;
+  }
+
+  private void account(Task task, ClusterState at, int sign) {
+    if (isWaiting(task)) {
+      account(group(task), new Waiting(task.getSlot(), task.getId()), sign);
+    }
+    if (task.getNodeId().isEmpty()) {
+      return;
+    }
+    var use = of(task.getNodeId());
+    if (reserves(task)) {
+      use.reserve(requirementsOf(task, at), task.getGenericResourcesList(), sign);
+    }
+    if (counts(task)) {
+      use.count(task.getServiceId(), sign);
+    }
+    if (isStarting(task)) {
+      use.countStarting(group(task), sign);
+    }
+    if (isFailed(task)) {
+      if (sign > 0) {
+        use.addFailure(group(task), task.getId(), Times.instant(task.getUpdatedAt()));
+      } else {
+        use.removeFailure(group(task), task.getId());
+      }
+    }
+  }
+
+  private void account(NodeUse.Group group, Waiting task, int sign) {
+    if (sign > 0) {
+      waiting.computeIfAbsent(group, each -> new TreeSet<>()).add(task);
+      return;
+    }
+    var ofGroup = waiting.get(group);
+    if (ofGroup != null && ofGroup.remove(task) && ofGroup.isEmpty()) {
+      waiting.remove(group);
+    }
+  }
+
+  private static boolean isFailed(Task task) {
+    var status = task.getStatus().getState();
+    return status == TaskState.TASK_STATE_FAILED || status == TaskState.TASK_STATE_REJECTED;
+  }
+
+  static NodeUse.Group group(Task task) {
+    return new NodeUse.Group(task.getServiceId(), task.getSpecVersion());
+  }
+
+  /// Kept from the first use on, so that a task gives back what it took. Only the placement may
+  /// change, and that reserves nothing.
+  Requirements requirementsOf(Task task, ClusterState at) {
+    return requirementsOf(group(task), at);
+  }
+
+  Requirements requirementsOf(NodeUse.Group group, ClusterState at) {
+    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at)));
+  }
+
+  /// The revision that applies to a group: the current one if it only changes the placement.
+  /// Otherwise waiting tasks would wait for outdated constraints.
+  private static SpecRevision revision(NodeUse.Group group, ClusterState at) {
+    var service = at.service(group.serviceId());
+    if (service == null) {
+      return SpecRevision.getDefaultInstance();
+    }
+    var current = Revisions.current(service);
+    var own = Revisions.find(service, group.specVersion());
+    return own == null || TaskContent.isSame(own, current) ? current : own;
+  }
+}

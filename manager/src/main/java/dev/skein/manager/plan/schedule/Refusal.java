@@ -1,0 +1,45 @@
+package dev.skein.manager.plan.schedule;
+
+/// The filters by which a node may refuse a task. Explanations list equally frequent ones in this
+/// order.
+public enum Refusal {
+  NOT_READY("not ready"),
+  NOT_AVAILABLE("not available for new tasks"),
+  RUNTIME("cannot run"),
+  OUTDATED("skein is too old for the service"),
+  VOLUME("volume missing"),
+  RESOURCES("insufficient resources"),
+  CONSTRAINTS("scheduling constraints not satisfied"),
+  PLATFORM("unsupported platform"),
+  NETWORK("networks not available"),
+  SCTP("SCTP not available"),
+  HOST_PORT("host-mode port already in use"),
+  MAX_REPLICAS("max replicas per node limit exceeded"),
+  STARTING("still starting other tasks of the service");
+
+  private final String text;
+
+  Refusal(String text) {
+    this.text = text;
+  }
+
+  /// Part of a sentence, for example `insufficient resources on 2 nodes`.
+  String explain(int nodes, String runtime) {
+    var count = nodes == 1 ? "1 node" : nodes + " nodes";
+    return switch (this) {
+      case NOT_READY, NOT_AVAILABLE -> count + " " + text;
+      case RUNTIME -> "runtime " + runtime + " not available on " + count;
+      case OUTDATED,
+          VOLUME,
+          RESOURCES,
+          CONSTRAINTS,
+          PLATFORM,
+          NETWORK,
+          SCTP,
+          HOST_PORT,
+          MAX_REPLICAS,
+          STARTING ->
+          text + " on " + count;
+    };
+  }
+}

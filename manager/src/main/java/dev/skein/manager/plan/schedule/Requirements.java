@@ -1,0 +1,206 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.model.Defaults;
+import dev.skein.model.Features;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Networks;
+import dev.skein.model.Ports;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Placement;
+import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.state.ClusterState;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The requirements of one revision of a service on a node, parsed once for many nodes.
+///
+/// @param constraints constraints that must all hold; null when one of them can't hold anywhere
+/// @param sctp whether it publishes an SCTP port
+/// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
+/// @param maxReplicasPerNode 0 for no limit
+/// @param placement the placement as written, for explanations and for its strategy
+/// @param featureLevel the lowest level of a program that understands the whole revision
+/// @param volumes the volumes that tie a replica to its node
+public record Requirements(
+    String runtime,
+    @Nullable List<Constraint> constraints,
+    List<Platform> platforms,
+    Resources reservations,
+    List<HostPort> hostPorts,
+    List<NetworkAttachmentConfig> networks,
+    boolean sctp,
+    List<String> spreadOver,
+    long maxReplicasPerNode,
+    Placement placement,
+    int featureLevel,
+    List<String> volumes) {
+  /// Aliases of architectures, with the names used for comparisons.
+  private static final Map<String, String> ARCHITECTURES =
+      Map.of("amd64", "x86_64", "arm64", "aarch64");
+
+  public static Requirements of(SpecRevision revision) {
+    var task = revision.getTask();
+    var placement = task.getPlacement();
+    return new Requirements(
+        Defaults.runtime(task),
+        constraints(placement.getConstraintsList()),
+        placement.getPlatformsList(),
+        task.getResources().getReservations(),
+        HostPort.of(revision.getEndpoint()),
+        task.getNetworksList(),
+        revision.getEndpoint().getPortsList().stream()
+            .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
+        placement.getPreferencesList().stream()
+            .map(preference -> preference.getSpread().getSpreadDescriptor())
+            .toList(),
+        placement.getMaxReplicas(),
+        placement,
+        Features.needs(revision),
+        VolumeHomes.volumesOf(task));
+  }
+
+  /// What the task template of a service's present spec asks for.
+  public static Requirements of(Service service) {
+    return of(SpecRevision.newBuilder().setTask(service.getSpec().getTaskTemplate()).build());
+  }
+
+  /// The nodes to which a service's replicas must return, by slot.
+  Map<Integer, VolumeHomes.Home> homes(ClusterState state, String serviceId) {
+    return VolumeHomes.of(state, state.service(serviceId), volumes, this::constraintsHold);
+  }
+
+  /// The first constraint that the node violates, as written; "" for none.
+  String violated(Node node) {
+    for (var text : placement.getConstraintsList()) {
+      var constraint = constraints(List.of(text));
+      if (constraint == null || !constraint.getFirst().isSatisfiedBy(node)) {
+        return text;
+      }
+    }
+    return "";
+  }
+
+  private static @Nullable List<Constraint> constraints(List<String> texts) {
+    try {
+      return Constraint.parseAll(texts);
+    } catch (ConstraintException unreadable) {
+      // The constraint names something unknown, or another version admitted it. It must match no
+      // node rather than every node.
+      return null;
+    }
+  }
+
+  /// Why the node can't get such a task, whatever tasks it has now; null when it may get one.
+  public @Nullable Refusal refusalOf(Node node) {
+    if (node.getStatus().getState() != NodeState.NODE_STATE_READY
+        || node.getStatus().getShuttingDown()) {
+      return Refusal.NOT_READY;
+    }
+    var availability = node.getSpec().getAvailability();
+    if (availability == NodeAvailability.NODE_AVAILABILITY_PAUSE
+        || availability == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+      return Refusal.NOT_AVAILABLE;
+    }
+    if (!hasRuntime(node)) {
+      return Refusal.RUNTIME;
+    }
+    if (Features.level(node) < featureLevel) {
+      return Refusal.OUTDATED;
+    }
+    if (networkLack(node) != null) {
+      return Refusal.NETWORK;
+    }
+    if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
+      return Refusal.SCTP;
+    }
+    if (!constraintsHold(node)) {
+      return Refusal.CONSTRAINTS;
+    }
+    return platformFits(node) ? null : Refusal.PLATFORM;
+  }
+
+  /// Whether a task on the node has to leave it: the node is drained, or a constraint no longer
+  /// holds. A paused node keeps its tasks.
+  public boolean evicts(Node node) {
+    return isDrained(node) || !constraintsHold(node);
+  }
+
+  /// Whether all tasks have to leave the node: a user drains it, or its machine shuts down.
+  public static boolean isDrained(Node node) {
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN
+        || node.getStatus().getShuttingDown();
+  }
+
+  private boolean hasRuntime(Node node) {
+    // Without an iterator: this runs for each node and each waiting service.
+    var description = node.getDescription();
+    for (var i = 0; i < description.getCapabilitiesCount(); i++) {
+      var capability = description.getCapabilities(i);
+      if (capability.getName().equals(runtime)) {
+        return capability.getAvailable();
+      }
+    }
+    return false;
+  }
+
+  /// Why the node can't give a task its networks; null if it can.
+  @Nullable String networkLack(Node node) {
+    for (var network : networks) {
+      if (network.getTarget().equals(Networks.HOST)) {
+        continue;
+      }
+      var lack = Networks.lack(node.getDescription(), Networks.OVERLAY_CAPABILITY);
+      if (lack == null && network.getEncrypted()) {
+        lack = Networks.lack(node.getDescription(), Networks.ENCRYPTION_CAPABILITY);
+      }
+      if (lack != null) {
+        return lack;
+      }
+    }
+    return null;
+  }
+
+  /// Whether the node satisfies all placement constraints.
+  public boolean constraintsHold(Node node) {
+    if (constraints == null) {
+      return false;
+    }
+    for (var constraint : constraints) {
+      if (!constraint.isSatisfiedBy(node)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private boolean platformFits(Node node) {
+    if (platforms.isEmpty()) {
+      return true;
+    }
+    var actual = node.getDescription().getPlatform();
+    for (var platform : platforms) {
+      var osFits = platform.getOs().isEmpty() || platform.getOs().equalsIgnoreCase(actual.getOs());
+      var architectureFits =
+          platform.getArchitecture().isEmpty()
+              || architecture(platform).equals(architecture(actual));
+      if (osFits && architectureFits) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static String architecture(Platform platform) {
+    var name = LetterCase.lower(platform.getArchitecture());
+    return ARCHITECTURES.getOrDefault(name, name);
+  }
+}

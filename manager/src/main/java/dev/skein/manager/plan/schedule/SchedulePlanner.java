@@ -1,0 +1,304 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Updates;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.FairShare;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Finds a node for every waiting task. Tasks of one revision of a service are placed together: the
+/// nodes are filtered once for all of them, and each task then costs one step in a heap. When no
+/// node is left, the first task that still waits gets a status with the number of nodes that each
+/// filter refused. It holds for the others too (see [WaitReasons]), which cost nothing.
+///
+/// A round places a bounded number of tasks, shared among the revisions, and leaves the rest to the
+/// next.
+public final class SchedulePlanner implements Planner {
+  /// Tasks placed per round.
+  private static final int PLACED_PER_ROUND = 4_000;
+
+  private final Occupancy occupancy = new Occupancy();
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    occupancy.moveTo(state, dirty);
+    var groups = groups(dirty);
+    var round = new Round(state, now, groups.size());
+    groups.forEach(round::place);
+    // The placements are only planned; the next state contains those that were committed.
+    round.placements.forEach(
+        placement -> occupancy.giveBack(placement.node.getId(), placement.task));
+    return round.plan.build();
+  }
+
+  /// The waiting groups of changed services and slots; all groups when a node may have become
+  /// suitable.
+  private SortedSet<NodeUse.Group> groups(Dirty dirty) {
+    if (dirty.everything() || !dirty.nodes().isEmpty() || occupancy.roomMade()) {
+      return new TreeSet<>(occupancy.waiting());
+    }
+    var groups = new TreeSet<NodeUse.Group>();
+    dirty.services().forEach(id -> groups.addAll(occupancy.waitingOf(id)));
+    for (var slot : dirty.slots()) {
+      groups.addAll(occupancy.waitingOf(slot.serviceId()));
+    }
+    return groups;
+  }
+
+  /// Whether the service has surplus tasks. Giving them up may take several rounds, and none of
+  /// them may start meanwhile.
+  private static boolean hasSurplus(Service service, ClusterState state) {
+    if (service.getPendingDelete()) {
+      return true;
+    }
+    var wanted = Defaults.replicas(service.getSpec());
+    if (Mode.of(service.getSpec()) != Mode.REPLICATED
+        || state.taskCountOfService(service.getId()) <= wanted) {
+      return false;
+    }
+    var filled = new BitSet();
+    for (var task : state.tasksOfService(service.getId())) {
+      if (TaskStates.wantsToRun(task)) {
+        filled.set(task.getSlot());
+      }
+    }
+    return filled.cardinality() > wanted;
+  }
+
+  private record Placement(Task task, Node node) {}
+
+  private final class Round {
+    private final ClusterState state;
+    private final Instant now;
+    private final Plan.Builder plan = Plan.builder();
+    private final List<Placement> placements = new ArrayList<>();
+    private final FairShare shares;
+
+    Round(ClusterState state, Instant now, int groups) {
+      this.state = state;
+      this.now = now;
+      this.shares = new FairShare(PLACED_PER_ROUND, groups);
+    }
+
+    void place(NodeUse.Group group) {
+      var share = shares.next();
+      var service = state.service(group.serviceId());
+      if (service != null && hasSurplus(service, state)) {
+        return;
+      }
+      var before = placements.size();
+      var homes = occupancy.requirementsOf(group, state).homes(state, group.serviceId());
+      if (!homes.isEmpty()) {
+        // First, so that other replicas do not take their room.
+        occupancy
+            .tasks(group)
+            .takeWhile(task -> task.getSlot() <= VolumeHomes.SLOT_MAX)
+            .forEach(task -> placeAtHome(task, homes.get(task.getSlot())));
+      }
+      var tasks =
+          occupancy.tasks(group).filter(task -> !homes.containsKey(task.getSlot())).iterator();
+      while (tasks.hasNext()) {
+        var task = tasks.next();
+        if (!task.getNodeId().isEmpty()) {
+          placeOn(state.node(task.getNodeId()), task, Refusals.NO_NODE);
+          continue;
+        }
+        placeAnywhere(group, task, tasks, share);
+        if (!Slot.of(task).isNowhere()) {
+          break;
+        }
+      }
+      shares.used(placements.size() - before);
+    }
+
+    private void placeAtHome(Task task, VolumeHomes.@Nullable Home home) {
+      if (home == null) {
+        return;
+      }
+      var waiting =
+          "waiting for node %s, which has its volume %s"
+              .formatted(NodeNames.of(home.node()), home.volume());
+      var heir = ClaimHolders.heir(state, home.node());
+      var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
+      if (heir != null && !violated.isEmpty()) {
+        explain(
+            task,
+            waiting
+                + " (its machine joined again as node %s, which does not satisfy %s)"
+                    .formatted(heir.getId(), violated));
+      } else if (state.node(home.node().getId()) == null) {
+        explain(
+            task,
+            waiting
+                + " (the node was removed: join its machine again, or start without the data with"
+                + " --volume-roaming)");
+      } else if (home.isOccupied(task, state)) {
+        explain(task, waiting + " (the task before it is still stopping)");
+      } else {
+        placeOn(home.node(), task, waiting);
+      }
+    }
+
+    /// Places a task on the only node that it may have, once there is room.
+    ///
+    /// @param otherwise begins the explanation while it waits
+    private void placeOn(@Nullable Node node, Task task, String otherwise) {
+      var requirements = occupancy.requirementsOf(task, state);
+      var refusals = new Refusals(requirements.runtime());
+      var refusal = node == null ? Refusal.NOT_READY : requirements.refusalOf(node);
+      if (node != null && refusal == null) {
+        refusal = occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
+      }
+      if (node != null && refusal == null) {
+        assign(task, node);
+      } else if (refusal != null) {
+        refusals.add(refusal);
+        explain(task, requirements, refusals, otherwise);
+      }
+    }
+
+    /// @param first the first waiting task
+    /// @param others the other waiting tasks, in their order
+    private void placeAnywhere(NodeUse.Group group, Task first, Iterator<Task> others, int share) {
+      var requirements = occupancy.requirementsOf(first, state);
+      var refusals = new Refusals(requirements.runtime());
+      var candidates =
+          new SpreadTree(
+              requirements.spreadOver(),
+              Defaults.placementStrategy(requirements.placement(), state.cluster()));
+      for (var node : state.nodes().values()) {
+        var refusal = requirements.refusalOf(node);
+        if (refusal == null) {
+          var use = occupancy.of(node.getId());
+          candidates.add(
+              new SpreadTree.Candidate(
+                  node,
+                  use.failuresOf(group, now),
+                  use.tasksOf(group.serviceId()),
+                  use.taskCount(),
+                  use.loadWith(node, requirements)));
+        } else {
+          refusals.add(refusal);
+        }
+      }
+      var task = first;
+      for (var placed = 0; placed < share; placed++) {
+        // When a node may run a global service, the reconciler creates another task there.
+        var node =
+            Slot.of(task).isNowhere()
+                ? null
+                : candidates.take(each -> hasRoom(each, group, requirements, refusals));
+        if (node == null) {
+          explain(task, requirements, refusals, Refusals.NO_NODE);
+          return;
+        }
+        assign(task, node);
+        if (!others.hasNext()) {
+          return;
+        }
+        task = others.next();
+      }
+      plan.goOn(Slot.of(task));
+    }
+
+    private boolean hasRoom(
+        Node node, NodeUse.Group group, Requirements requirements, Refusals refusals) {
+      var refusal = occupancy.of(node.getId()).refusalOf(node, group, requirements);
+      if (refusal != null) {
+        refusals.add(refusal);
+      }
+      return refusal == null;
+    }
+
+    /// Whether a start-first replacement that found no node would fit in the old task's place.
+    private boolean waitsForTheOldOne(Task task, Requirements requirements) {
+      for (var old : Lineage.of(state, Slot.of(task)).filling()) {
+        var node = state.node(old.getNodeId());
+        if (old.getSpecVersion() != task.getSpecVersion()
+            && old.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+            && node != null
+            && requirements.refusalOf(node) == null) {
+          occupancy.giveBack(node.getId(), old);
+          var refusal =
+              occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
+          occupancy.take(node.getId(), old);
+          return refusal == null;
+        }
+      }
+      return false;
+    }
+
+    private String besideTheOldOne(Task task) {
+      var service = state.service(task.getServiceId());
+      if (service == null) {
+        return Refusals.NO_NODE;
+      }
+      var spec = service.getSpec();
+      return "no node has room for a second task of %s beside the old one; use --%s-order stop-first%s"
+          .formatted(
+              spec.getName(),
+              Updates.isRollingBack(service) ? "rollback" : "update",
+              spec.hasMaxUnavailable() && spec.getMaxUnavailable() == 0
+                  ? " --max-unavailable 1"
+                  : "");
+    }
+
+    private void assign(Task task, Node node) {
+      var claimed = occupancy.of(node.getId()).claim(node, occupancy.requirementsOf(task, state));
+      var assigned = task.toBuilder().addAllGenericResources(claimed).build();
+      occupancy.take(node.getId(), assigned);
+      placements.add(new Placement(assigned, node));
+      plan.update(
+          assigned.toBuilder()
+              .setNodeId(node.getId())
+              .setStatus(
+                  TaskStatus.newBuilder()
+                      .setTimestamp(Times.timestamp(now))
+                      .setState(TaskState.TASK_STATE_ASSIGNED)
+                      .setMessage("scheduler assigned task to node"))
+              .build());
+    }
+
+    private void explain(Task task, Requirements requirements, Refusals refusals, String outcome) {
+      explain(
+          task,
+          refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));
+    }
+
+    private void explain(Task task, String reason) {
+      if (!task.getStatus().getErr().equals(reason)) {
+        plan.observe(
+            task,
+            TaskStatus.newBuilder()
+                .setTimestamp(Times.timestamp(now))
+                .setState(TaskState.TASK_STATE_PENDING)
+                .setMessage("pending task scheduling")
+                .setErr(reason)
+                .build());
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+package dev.skein.manager.query;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.metrics.Metrics;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.BackupStatus;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceStatus;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpgradeState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.Collection;
+import java.util.List;
+
+/// Reports the cluster's objects as users see them. Pure.
+public final class ClusterMetrics {
+  private ClusterMetrics() {}
+
+  /// Call it only on the leader, so that a cluster has each series once. Visits every task.
+  public static void report(Metrics metrics, ClusterState state) {
+    for (var kind : Kinds.ALL) {
+      metrics.gauge(
+          "skein_cluster_objects",
+          "Objects in the replicated state.",
+          state.objects(kind).size(),
+          "kind",
+          kind.toString());
+    }
+    for (var node : state.nodes().values()) {
+      metrics.flag(
+          "skein_cluster_node_ready",
+          "Whether the leader counts the node as ready.",
+          node.getStatus().getState() == NodeState.NODE_STATE_READY,
+          "node",
+          Lookup.name(node),
+          "node_id",
+          node.getId(),
+          "availability",
+          Metrics.label(node.getSpec().getAvailability()));
+    }
+    var cluster = state.cluster();
+    if (cluster != null && cluster.getSpec().hasBackup()) {
+      backup(metrics, cluster.getBackupStatus());
+    }
+    metrics.flag(
+        "skein_upgrade_stopped",
+        "Whether the last upgrade stopped before its end.",
+        cluster != null && cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED);
+    var view = new ObjectView(state, List.of());
+    for (var service : state.services().values()) {
+      if (!service.getPendingDelete()) {
+        String[] labels = {"service", service.getSpec().getName()};
+        service(metrics, service, view.status(service), labels);
+        tasks(metrics, state.tasksOfService(service.getId()), labels);
+      }
+    }
+  }
+
+  private static void backup(Metrics metrics, BackupStatus status) {
+    metrics.gauge(
+        "skein_backup_last_success_timestamp_seconds",
+        "When the last scheduled backup was written; 0 before the first.",
+        status.getLastSuccessAt().getSeconds());
+    metrics.flag(
+        "skein_backup_failed",
+        "Whether the last scheduled backup failed.",
+        !status.getError().isEmpty());
+    if (status.hasNextAt()) {
+      metrics.gauge(
+          "skein_backup_next_timestamp_seconds",
+          "When the next backup is due.",
+          status.getNextAt().getSeconds());
+    }
+  }
+
+  private static void service(
+      Metrics metrics, Service service, ServiceStatus status, String... labels) {
+    metrics.gauge(
+        "skein_service_running_tasks", "Tasks that run.", status.getRunningTasks(), labels);
+    if (!Jobs.isJob(service)) {
+      metrics.gauge(
+          "skein_service_desired_tasks",
+          "Tasks that should run. Not for jobs.",
+          status.getDesiredTasks(),
+          labels);
+    }
+    var update = service.getUpdateStatus().getState();
+    metrics.flag(
+        "skein_service_update_paused",
+        "Whether failures have paused an update or a rollback.",
+        update == UpdateState.UPDATE_STATE_PAUSED
+            || update == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED,
+        labels);
+  }
+
+  private static void tasks(Metrics metrics, Collection<Task> tasks, String... labels) {
+    var pending = 0;
+    var failedAt = 0L;
+    for (var task : tasks) {
+      switch (task.getStatus().getState()) {
+        case TASK_STATE_NEW, TASK_STATE_PENDING -> pending += TaskStates.wantsToRun(task) ? 1 : 0;
+        case TASK_STATE_FAILED, TASK_STATE_REJECTED ->
+            failedAt = Math.max(failedAt, task.getStatus().getTimestamp().getSeconds());
+        default -> {}
+      }
+    }
+    metrics.gauge("skein_service_pending_tasks", "Tasks that no node takes.", pending, labels);
+    metrics.gauge(
+        "skein_service_last_failure_timestamp_seconds",
+        "When a task last failed; 0 if the task history has no failure.",
+        failedAt,
+        labels);
+  }
+}

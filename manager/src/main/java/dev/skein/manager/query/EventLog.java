@@ -1,0 +1,237 @@
+package dev.skein.manager.query;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.Event;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Commit;
+import dev.skein.state.Resync;
+import dev.skein.state.Watch;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+
+/// The cluster's latest events, in memory and bounded. Every manager keeps a log from its start, so
+/// that a new leader knows earlier events. Readers hold cursors; a reader that is too slow gets an
+/// error and costs no memory. Thread-safe.
+public final class EventLog implements AutoCloseable {
+  /// Maximum events kept; a larger commit is kept whole.
+  public static final int CAPACITY = 8_192;
+
+  /// How long a reader waits before it checks that its client is still connected.
+  public static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private final int capacity;
+  private final InstantSource clock;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition grown = lock.newCondition();
+  private final ArrayDeque<Event> events = new ArrayDeque<>();
+  private final Watch watch;
+  // Events ever added, plus one for each gap; `events` holds the latest.
+  private long added;
+  // `events` is complete after this Raft index.
+  private long completeAfter;
+  // The Raft index of the last commit that was seen.
+  private long seen;
+  private boolean closed;
+
+  /// Follows the store on its own thread until closed.
+  ///
+  /// @param clock timestamps for removals
+  public EventLog(ClusterStore store, InstantSource clock) {
+    this(store, clock, CAPACITY);
+  }
+
+  EventLog(ClusterStore store, InstantSource clock, int capacity) {
+    this.capacity = capacity;
+    this.clock = clock;
+    this.watch = store.watch();
+    this.completeAfter = watch.initial().index();
+    this.seen = completeAfter;
+    Thread.ofVirtual().name("event-log").start(this::follow);
+  }
+
+  private void follow() {
+    try {
+      while (true) {
+        switch (watch.take()) {
+          case Commit commit -> append(commit);
+          case Resync(var after) -> gap(after.index());
+        }
+      }
+    } catch (IllegalStateException watchClosed) {
+      close();
+    } catch (InterruptedException stopped) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void append(Commit commit) {
+    var fresh = Events.of(commit, clock.instant());
+    lock.lock();
+    try {
+      while (!events.isEmpty() && events.size() + fresh.size() > capacity) {
+        completeAfter = events.removeFirst().getIndex();
+      }
+      events.addAll(fresh);
+      added += fresh.size();
+      seen = commit.index();
+      grown.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Drops all events: those up to `index` are incomplete.
+  private void gap(long index) {
+    lock.lock();
+    try {
+      events.clear();
+      added++;
+      completeAfter = index;
+      seen = index;
+      grown.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// A reader's position in the log.
+  public final class Cursor {
+    // The value of `added` before the next event to read.
+    private long position;
+    // Events up to this Raft index are skipped: a manager that has just started replays older ones.
+    private final long after;
+    // More events may have the index of the last one read, so this is one less.
+    private long passed;
+
+    private Cursor(long position, long after) {
+      this.position = position;
+      this.after = after;
+    }
+
+    /// A Raft index up to which the cursor has passed all events.
+    public long passed() {
+      lock.lock();
+      try {
+        return Math.max(after, position == added ? seen : passed);
+      } finally {
+        lock.unlock();
+      }
+    }
+
+    /// Waits for events and returns them. Empty after `waitNanos` without events, when all new
+    /// events are skipped, or when the log is closed.
+    ///
+    /// @throws Rejection if events were dropped before they were read
+    public List<Event> next(int most, long waitNanos) throws Rejection, InterruptedException {
+      lock.lock();
+      try {
+        var left = waitNanos;
+        while (position == added && !closed) {
+          if (left <= 0) {
+            return List.of();
+          }
+          left = grown.awaitNanos(left);
+        }
+        var first = added - events.size();
+        if (position < first) {
+          throw Rejection.exhausted(
+              "events came faster than they were read, and some are lost: start again");
+        }
+        var batch = new ArrayList<Event>();
+        var unread = events.stream().skip(position - first).iterator();
+        while (batch.size() < most && unread.hasNext()) {
+          var event = unread.next();
+          position++;
+          passed = event.getIndex() - 1;
+          if (event.getIndex() > after) {
+            batch.add(event);
+          }
+        }
+        return batch;
+      } finally {
+        lock.unlock();
+      }
+    }
+  }
+
+  /// Starts at the first kept event after a Raft index.
+  public Cursor from(long index) {
+    lock.lock();
+    try {
+      var position = added - events.size();
+      for (var event : events) {
+        if (event.getIndex() > index) {
+          break;
+        }
+        position++;
+      }
+      return new Cursor(position, index);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Starts at the oldest kept event.
+  public Cursor fromOldest() {
+    lock.lock();
+    try {
+      return new Cursor(added - events.size(), 0);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Starts at the first event after a Raft index.
+  ///
+  /// @throws Rejection if events after this index are no longer kept
+  public Cursor after(long index) throws Rejection {
+    lock.lock();
+    try {
+      if (index < completeAfter) {
+        throw Rejection.precondition(
+            "the events after index %d are no longer in memory, only those after %d: use --since",
+            index, completeAfter);
+      }
+      return from(index);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  public boolean isClosed() {
+    lock.lock();
+    try {
+      return closed;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Wakes all readers.
+  public void wake() {
+    lock.lock();
+    try {
+      grown.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /// Closes the log and ends all readers.
+  @Override
+  public void close() {
+    watch.close();
+    lock.lock();
+    try {
+      closed = true;
+      grown.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,230 @@
+package dev.skein.manager.query;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.Timestamp;
+import dev.skein.manager.fact.Slot;
+import dev.skein.model.Defaults;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.JobStatus;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Converts commits to events, with Docker's types, actions and attribute names. Docker has no task
+/// events; theirs are Skein's own. As in Docker's container events, the attributes include labels:
+/// those of the object, or of a task's service. Pure.
+final class Events {
+  private Events() {}
+
+  /// The events of a commit, in order.
+  ///
+  /// @param now time of removals, which have no timestamp
+  static List<Event> of(Commit commit, Instant now) {
+    var events = new ArrayList<Event>();
+    for (var change : commit.changes()) {
+      var event = event(commit, change);
+      if (event != null) {
+        events.add(
+            event
+                .setActorId(change.id())
+                .setIndex(commit.index())
+                .setTime(time(change, now))
+                .build());
+      }
+    }
+    return events;
+  }
+
+  private static Event.@Nullable Builder event(Commit commit, ObjectChange<?> change) {
+    if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
+      return task(commit, before, after);
+    }
+    if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)) {
+      return service(before, after);
+    }
+    if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)) {
+      return node(before, after);
+    }
+    if (change.of(Kinds.NETWORK) instanceof ObjectChange<Network>(_, var before, _)
+        && before != null) {
+      // A network's only change is the request to remove it, and users see it as removed then.
+      return before.getPendingDelete()
+          ? null
+          : named(new ObjectChange<>(Kinds.NETWORK, before, null));
+    }
+    // Users see a new version as its creation; former versions have no name any more.
+    return change.object() instanceof Config config && config.getSuperseded()
+        ? null
+        : named(change);
+  }
+
+  private static <M extends Message> Timestamp time(ObjectChange<M> change, Instant now) {
+    var after = change.after();
+    return after == null ? Times.timestamp(now) : change.kind().updatedAt(after);
+  }
+
+  private static Event.Builder node(@Nullable Node before, @Nullable Node after) {
+    var event = event("node", before, after);
+    labels(event, either(before, after).getSpec().getLabelsMap());
+    event.putAttributes("name", Lookup.name(either(before, after)));
+    if (before != null && after != null) {
+      var diff = new Diff<>(event, before, after);
+      diff.add("state", node -> word(node.getStatus().getState(), "NODE_STATE_"));
+      diff.add(
+          "availability", node -> word(node.getSpec().getAvailability(), "NODE_AVAILABILITY_"));
+      diff.add("role", node -> word(node.getSpec().getRole(), "NODE_ROLE_"));
+    }
+    return event;
+  }
+
+  /// Users see a service as removed once its removal is requested. Until it is gone, only its tasks
+  /// have events.
+  private static Event.@Nullable Builder service(
+      @Nullable Service before, @Nullable Service after) {
+    if (before != null && before.getPendingDelete()) {
+      return null;
+    }
+    var removed = after == null || after.getPendingDelete();
+    var event = event("service", before, removed ? null : after);
+    labels(event, either(before, after).getSpec().getLabelsMap());
+    event.putAttributes("name", either(before, after).getSpec().getName());
+    if (before != null && after != null && !removed) {
+      var diff = new Diff<>(event, before, after);
+      if (Defaults.isReplicated(after.getSpec())) {
+        diff.add("replicas", service -> Long.toString(Defaults.replicas(service.getSpec())));
+      }
+      autoscaled(event, before, after);
+      scheduled(event, before.getJobStatus(), after.getJobStatus());
+      diff.add("image", Events::image);
+      diff.add("updatestate", each -> word(each.getUpdateStatus().getState(), "UPDATE_STATE_"));
+    }
+    return event;
+  }
+
+  /// Adds the autoscaler's reason for changing the number of replicas.
+  private static void autoscaled(Event.Builder event, Service before, Service after) {
+    if (after.hasAutoscaleStatus()
+        && !after.getAutoscaleStatus().equals(before.getAutoscaleStatus())) {
+      event.putAttributes("autoscale", after.getAutoscaleStatus().getMessage());
+    }
+  }
+
+  /// Adds a job's new run, and whether a scheduled run began or was skipped.
+  private static void scheduled(Event.Builder event, JobStatus before, JobStatus after) {
+    new Diff<>(event, before, after)
+        .add("jobiteration", job -> Long.toUnsignedString(job.getJobIteration().getIndex()));
+    var isBegun = !before.getJobIteration().equals(after.getJobIteration());
+    var isSkipped = before.getSkipped() != after.getSkipped();
+    if (isSkipped || (isBegun && !before.getScheduledAt().equals(after.getScheduledAt()))) {
+      event.putAttributes("schedule", isSkipped ? "run skipped" : "run begun");
+      event.putAttributes("schedule.due", Times.instant(after.getScheduledAt()).toString());
+    }
+  }
+
+  private static String image(Service service) {
+    return service.getSpec().getTaskTemplate().getContainerSpec().getImage();
+  }
+
+  /// Null if neither the actual nor the desired state changed.
+  private static Event.@Nullable Builder task(
+      Commit commit, @Nullable Task before, @Nullable Task after) {
+    var task = either(before, after);
+    var event = event("task", before, after);
+    var states = event.getAttributesCount();
+    if (before != null && after != null) {
+      var diff = new Diff<>(event, before, after);
+      diff.add("state", Events::state);
+      diff.add("desiredstate", Events::desired);
+      if (event.getAttributesCount() == states) {
+        return null;
+      }
+    } else if (after != null) {
+      event.putAttributes("state.new", state(after));
+      event.putAttributes("desiredstate.new", desired(after));
+    }
+    var service = service(commit, task.getServiceId());
+    if (service != null) {
+      labels(event, service.getSpec().getLabelsMap());
+      event.putAttributes("service.name", service.getSpec().getName());
+      event.putAttributes("name", Slot.taskName(service.getSpec().getName(), task));
+    }
+    event.putAttributes("service.id", task.getServiceId());
+    if (!task.getNodeId().isEmpty()) {
+      event.putAttributes("node.id", task.getNodeId());
+    }
+    if (after != null && !after.getStatus().getErr().isEmpty()) {
+      event.putAttributes("err", after.getStatus().getErr());
+    }
+    return event;
+  }
+
+  /// Adds labels. The event's own attributes take precedence.
+  private static void labels(Event.Builder event, Map<String, String> labels) {
+    var said = Map.copyOf(event.getAttributesMap());
+    event.putAllAttributes(labels).putAllAttributes(said);
+  }
+
+  private static @Nullable Service service(Commit commit, String id) {
+    ClusterState after = commit.after();
+    var service = after.service(id);
+    return service != null ? service : commit.before().service(id);
+  }
+
+  /// An event of any other kind, with the object's name and labels.
+  private static <M extends Message> Event.Builder named(ObjectChange<M> change) {
+    var event = event(change.kind().toString(), change.before(), change.after());
+    labels(event, change.kind().labels(change.object()));
+    var name = change.kind().name(change.object());
+    return name == null ? event : event.putAttributes("name", name);
+  }
+
+  private static Event.Builder event(String type, @Nullable Object before, @Nullable Object after) {
+    return Event.newBuilder()
+        .setType(type)
+        .setAction(before == null ? "create" : after == null ? "remove" : "update");
+  }
+
+  /// Adds the old and the new value of attributes that changed.
+  private record Diff<T>(Event.Builder event, T before, T after) {
+    void add(String name, Function<T, String> attribute) {
+      var was = attribute.apply(before);
+      var is = attribute.apply(after);
+      if (!was.equals(is)) {
+        event.putAttributes(name + ".old", was).putAttributes(name + ".new", is);
+      }
+    }
+  }
+
+  private static String state(Task task) {
+    return word(task.getStatus().getState(), "TASK_STATE_");
+  }
+
+  private static String desired(Task task) {
+    return word(ObjectView.desired(task), "TASK_STATE_");
+  }
+
+  /// An enum constant as in the API: in lower case, without its prefix; empty for `UNSPECIFIED`.
+  private static String word(Enum<?> value, String prefix) {
+    var name = value.name().replace(prefix, "");
+    return name.equals("UNSPECIFIED") ? "" : name.toLowerCase(Locale.ROOT);
+  }
+
+  private static <T> T either(@Nullable T before, @Nullable T after) {
+    return Objects.requireNonNull(after != null ? after : before);
+  }
+}

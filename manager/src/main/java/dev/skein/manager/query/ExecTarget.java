@@ -1,0 +1,53 @@
+package dev.skein.manager.query;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+
+/// Finds the task in which a user wants to run a command.
+public final class ExecTarget {
+  private ExecTarget() {}
+
+  /// Prefers a task that is to go on running.
+  ///
+  /// @param ref `SERVICE` for its first running task, `SERVICE.SLOT`, `SERVICE.NODE`, or a task's
+  ///     id
+  /// @throws Rejection if there is no such task, or it does not run
+  public static Task find(ClusterState state, String ref) throws Rejection {
+    return candidates(state, ref).stream()
+        .filter(
+            task ->
+                task.getStatus().hasContainerStatus()
+                    && !TaskStates.isTerminal(task.getStatus().getState()))
+        .min(
+            Comparator.comparing(Task::getDesiredState)
+                .thenComparingInt(Task::getSlot)
+                .thenComparing(Task::getId))
+        .orElseThrow(
+            () ->
+                Rejection.precondition(
+                    "%s has no running task: see \"skein service ps SERVICE\"", ref));
+  }
+
+  private static Collection<Task> candidates(ClusterState state, String ref) throws Rejection {
+    var named = state.serviceByName(ref);
+    if (named != null) {
+      return state.tasksOfService(named.getId());
+    }
+    var dot = ref.indexOf('.');
+    if (dot < 0) {
+      return state.tasks().valuesWithPrefix(ref).iterator().hasNext()
+          ? List.of(Lookup.task(state, ref))
+          : state.tasksOfService(Lookup.service(state, ref).getId());
+    }
+    var service = Lookup.service(state, ref.substring(0, dot)).getId();
+    var place = ref.substring(dot + 1);
+    return place.matches("[0-9]{1,9}")
+        ? state.tasksOfSlot(service, Integer.parseInt(place))
+        : state.tasksOfServiceOnNode(service, Lookup.node(state, place).getId());
+  }
+}

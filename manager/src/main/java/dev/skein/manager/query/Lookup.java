@@ -1,0 +1,128 @@
+package dev.skein.manager.query;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+import static dev.skein.manager.rpc.Rejection.notFound;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.PersistentMap;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/// Resolves a user's reference to an object: by id, then by name (exact case first), then by a
+/// unique id prefix.
+public final class Lookup {
+  private static final int MATCHES_SHOWN = 5;
+
+  private Lookup() {}
+
+  /// Ignores services that are being removed.
+  public static Service service(ClusterState state, String ref) throws Rejection {
+    var byId = state.service(ref);
+    if (byId != null && !byId.getPendingDelete()) {
+      return byId;
+    }
+    var byName = state.serviceByName(ref);
+    return byName != null
+        ? byName
+        : byPrefix(Kinds.SERVICE, ref, state.services(), service -> !service.getPendingDelete());
+  }
+
+  /// Also matches hostnames, which several nodes may share.
+  public static Node node(ClusterState state, String ref) throws Rejection {
+    var byId = state.node(ref);
+    if (byId != null) {
+      return byId;
+    }
+    var named = new ArrayList<Node>();
+    for (var node : state.nodes().values()) {
+      if (name(node).equalsIgnoreCase(ref)) {
+        named.add(node);
+      }
+    }
+    if (named.isEmpty()) {
+      return byPrefix(Kinds.NODE, ref, state.nodes(), node -> true);
+    }
+    var exact = named.stream().filter(node -> name(node).equals(ref)).toList();
+    return only(Kinds.NODE, ref, exact.isEmpty() ? named : exact);
+  }
+
+  public static Task task(ClusterState state, String ref) throws Rejection {
+    var byId = state.task(ref);
+    return byId != null ? byId : byPrefix(Kinds.TASK, ref, state.tasks(), _ -> true);
+  }
+
+  /// Includes the predefined networks, and ignores those that are being removed.
+  public static Network network(ClusterState state, String ref) throws Rejection {
+    return only(Kinds.NETWORK, ref, NetworkCatalog.matching(state, ref));
+  }
+
+  /// Finds an object of any other kind.
+  public static <M extends Message> M object(ClusterState state, Kind<M> kind, String ref)
+      throws Rejection {
+    var byId = state.objects(kind).get(ref);
+    var found = byId != null ? byId : state.byName(kind, ref);
+    return found != null ? found : byPrefix(kind, ref, state.objects(kind), _ -> true);
+  }
+
+  public static Cluster cluster(ClusterState state) throws Rejection {
+    var cluster = state.cluster();
+    if (cluster == null) {
+      throw notFound("this manager has no cluster yet");
+    }
+    return cluster;
+  }
+
+  /// The name in the node's spec, or else its hostname.
+  public static String name(Node node) {
+    return NodeNames.of(node);
+  }
+
+  private static <M extends Message> M byPrefix(
+      Kind<M> kind, String ref, PersistentMap<M> objects, Predicate<M> counts) throws Rejection {
+    if (ref.isEmpty()) {
+      throw invalid("no %s was named: give its id or name", kind);
+    }
+    var found = new ArrayList<M>();
+    for (var object : objects.valuesWithPrefix(ref)) {
+      if (counts.test(object)) {
+        found.add(object);
+      }
+    }
+    return only(kind, ref, found);
+  }
+
+  private static <M extends Message> M only(Kind<M> kind, String ref, List<M> found)
+      throws Rejection {
+    if (found.isEmpty()) {
+      throw notFound("%s %s not found", kind, ref);
+    }
+    if (found.size() > 1) {
+      var first = found.stream().limit(MATCHES_SHOWN).map(one -> shown(kind, one)).toList();
+      throw invalid(
+          "%s %s is ambiguous (%d matches found): use the id of one of them: %s%s",
+          kind,
+          ref,
+          found.size(),
+          String.join(", ", first),
+          found.size() > MATCHES_SHOWN ? ", …" : "");
+    }
+    return found.getFirst();
+  }
+
+  private static <M extends Message> String shown(Kind<M> kind, M found) {
+    var name = found instanceof Node node ? name(node) : kind.name(found);
+    return name == null ? kind.id(found) : "%s (%s)".formatted(kind.id(found), name);
+  }
+}

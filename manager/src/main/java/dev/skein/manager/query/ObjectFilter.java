@@ -1,0 +1,166 @@
+package dev.skein.manager.query;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Filter;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// The list filters of each kind of object, with Docker's names and meanings.
+final class ObjectFilter {
+  private static final Set<String> NAMED = Set.of("id", "name", "names", "label");
+  private static final Set<String> SERVICE = Set.of("id", "name", "label", "mode", "runtime");
+  private static final Set<String> NODE =
+      Set.of("id", "name", "label", "node.label", "role", "membership");
+  private static final Set<String> TASK =
+      Set.of("id", "name", "service", "node", "desired-state", "label", "runtime", "_up-to-date");
+
+  private static final Map<String, TaskState> STATES =
+      Stream.of(TaskState.values())
+          .filter(state -> state != TaskState.UNRECOGNIZED)
+          .collect(
+              Collectors.toMap(
+                  state -> state.name().substring("TASK_STATE_".length()).toLowerCase(Locale.ROOT),
+                  state -> state));
+
+  private static final Map<String, Mode> MODES =
+      Stream.of(Mode.values()).collect(Collectors.toMap(Mode::text, mode -> mode));
+
+  private ObjectFilter() {}
+
+  /// For kinds that have only id, name and label filters.
+  static <M extends Message> Predicate<M> of(Kind<M> kind, List<Filter> list) throws Rejection {
+    var filters = new Filters(list, NAMED);
+    return object -> {
+      var name = Objects.requireNonNullElse(kind.name(object), "");
+      return !(object instanceof Config config && config.getSuperseded())
+          && filters.prefix("id", kind.id(object))
+          && filters.prefixIgnoringCase("name", name)
+          && filters.any("names", name, String::equals)
+          && filters.labels("label", kind.labels(object));
+    };
+  }
+
+  static Predicate<Service> services(List<Filter> list) throws Rejection {
+    var filters = new Filters(list, SERVICE);
+    var modes = filters.choices("mode", MODES);
+    return service ->
+        !service.getPendingDelete()
+            && filters.prefix("id", service.getId())
+            && filters.prefixIgnoringCase("name", service.getSpec().getName())
+            && filters.labels("label", service.getSpec().getLabelsMap())
+            && (modes.isEmpty() || modes.contains(Mode.of(service.getSpec())))
+            && filters.any(
+                "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals);
+  }
+
+  /// Only `dangling` needs the state. Each daemon applies the other filters itself, because workers
+  /// list networks too.
+  static List<Network> networks(ClusterState state, List<Filter> list) throws Rejection {
+    var filters = new Filters(list, Set.of("dangling"));
+    var dangling = filters.flag("dangling", true);
+    return NetworkCatalog.all(state).stream()
+        .filter(each -> filters.of("dangling").isEmpty() || isDangling(state, each) == dangling)
+        .toList();
+  }
+
+  private static boolean isDangling(ClusterState state, Network network) {
+    return !NetworkCatalog.isPredefined(network)
+        && !network.getSpec().getIngress()
+        && NetworkCatalog.user(state, network) == null;
+  }
+
+  static Predicate<Node> nodes(List<Filter> list) throws Rejection {
+    var filters = new Filters(list, NODE);
+    var roles =
+        filters.choices(
+            "role",
+            Map.of("manager", NodeRole.NODE_ROLE_MANAGER, "worker", NodeRole.NODE_ROLE_WORKER));
+    // Every known node was accepted by its join token: there are no pending nodes.
+    var memberships = filters.choices("membership", Map.of("accepted", true, "pending", false));
+    return node ->
+        filters.prefix("id", node.getId())
+            && filters.prefixIgnoringCase("name", Lookup.name(node))
+            && filters.labels("label", node.getDescription().getEngine().getLabelsMap())
+            && filters.labels("node.label", node.getSpec().getLabelsMap())
+            && (roles.isEmpty() || roles.contains(node.getSpec().getRole()))
+            && (memberships.isEmpty() || memberships.contains(true));
+  }
+
+  /// A task filter, with the tasks to apply it to: listing the tasks of one service or node doesn't
+  /// scan all tasks.
+  record TaskChoice(Collection<Task> candidates, Predicate<Task> chosen) {}
+
+  static TaskChoice tasks(ClusterState state, List<Filter> list) throws Rejection {
+    var filters = new Filters(list, TASK);
+    var services = new HashSet<String>();
+    for (var ref : filters.of("service")) {
+      // An id also finds a service that is being removed: its tasks are still draining.
+      services.add(state.service(ref) != null ? ref : Lookup.service(state, ref).getId());
+    }
+    var nodes = new HashSet<String>();
+    for (var ref : filters.of("node")) {
+      nodes.add(Lookup.node(state, ref).getId());
+    }
+    var desired = filters.choices("desired-state", STATES);
+    var anyAge = filters.of("_up-to-date").isEmpty();
+    var upToDate = filters.flag("_up-to-date", true);
+    var revisions = new HashMap<String, ServiceRevisions>();
+    Predicate<Task> chosen =
+        task -> {
+          var service = state.service(task.getServiceId());
+          if (service == null) {
+            return false;
+          }
+          return (services.isEmpty() || services.contains(task.getServiceId()))
+              && (nodes.isEmpty() || nodes.contains(task.getNodeId()))
+              && filters.prefix("id", task.getId())
+              && filters.prefixIgnoringCase(
+                  "name", Slot.taskName(service.getSpec().getName(), task))
+              && (desired.isEmpty() || desired.contains(ObjectView.desired(task)))
+              && filters.labels("label", service.getSpec().getLabelsMap())
+              && filters.any(
+                  "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals)
+              && (anyAge
+                  || revisions
+                          .computeIfAbsent(service.getId(), id -> new ServiceRevisions(service))
+                          .isUpToDate(task, state.node(task.getNodeId()))
+                      == upToDate);
+        };
+    return new TaskChoice(candidates(state, services, nodes), chosen);
+  }
+
+  private static Collection<Task> candidates(
+      ClusterState state, Set<String> services, Set<String> nodes) {
+    if (services.size() == 1) {
+      return state.tasksOfService(services.iterator().next());
+    }
+    if (nodes.size() == 1) {
+      return state.tasksOfNode(nodes.iterator().next());
+    }
+    return state.tasks().values();
+  }
+}

@@ -1,0 +1,177 @@
+package dev.skein.manager.query;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.cron.CronSchedule;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.model.Defaults;
+import dev.skein.model.Mode;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.ManagerStatus;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.Reachability;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceStatus;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskDetail;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
+import dev.skein.state.ratis.PeerStatus;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
+public final class ObjectView {
+  private final ClusterState state;
+  private final Map<String, PeerStatus> peers = new HashMap<>();
+  private final WaitReasons waitReasons;
+
+  public ObjectView(ClusterState state, List<PeerStatus> peers) {
+    this.state = state;
+    this.waitReasons = new WaitReasons(state);
+    for (var peer : peers) {
+      this.peers.put(peer.member().id(), peer);
+    }
+  }
+
+  /// Adds the manager's leadership and reachability, as the leader sees them.
+  public Node node(Node node) {
+    if (!node.hasManagerStatus()) {
+      return node;
+    }
+    var peer = peers.get(node.getManagerStatus().getRaftId());
+    return node.toBuilder()
+        .setManagerStatus(
+            node.getManagerStatus().toBuilder()
+                .setLeader(peer != null && peer.leader())
+                .setReachability(reachability(node.getManagerStatus())))
+        .build();
+  }
+
+  private Reachability reachability(ManagerStatus status) {
+    var peer = peers.get(status.getRaftId());
+    var reachable = peer == null ? null : peer.reachable();
+    if (reachable == null) {
+      return Reachability.REACHABILITY_UNKNOWN;
+    }
+    return reachable ? Reachability.REACHABILITY_REACHABLE : Reachability.REACHABILITY_UNREACHABLE;
+  }
+
+  /// Adds the next run of a scheduled job.
+  public static Service service(Service service) {
+    var next = Jobs.isScheduled(service) ? CronSchedule.nextOf(service) : null;
+    if (next == null) {
+      return service;
+    }
+    var shown = service.toBuilder();
+    shown.getJobStatusBuilder().setNextExecution(Times.timestamp(next));
+    return shown.build();
+  }
+
+  /// Adds why the task waits, and shows the desired state as Docker does: `COMPLETE` for a job's
+  /// task that should run.
+  public Task task(Task task) {
+    var explained = waitReasons.explained(task);
+    var shown = desired(task);
+    return shown == task.getDesiredState()
+        ? explained
+        : explained.toBuilder().setDesiredState(shown).build();
+  }
+
+  static TaskState desired(Task task) {
+    return task.hasJobIteration() && task.getDesiredState() == TaskState.TASK_STATE_RUNNING
+        ? TaskState.TASK_STATE_COMPLETE
+        : task.getDesiredState();
+  }
+
+  /// Removes a secret's data.
+  public static Object redacted(Object object) {
+    if (!object.hasSecret()) {
+      return object;
+    }
+    var shown = object.toBuilder();
+    shown.getSecretBuilder().getSpecBuilder().clearData();
+    return shown.build();
+  }
+
+  /// Removes the roots' private keys.
+  public static Cluster cluster(Cluster cluster) {
+    var shown = cluster.toBuilder();
+    if (cluster.hasRootCa()) {
+      shown.getRootCaBuilder().clearKey();
+    }
+    if (cluster.hasRootRotation()) {
+      shown.getRootRotationBuilder().getNextBuilder().clearKey();
+    }
+    return shown.build();
+  }
+
+  /// The service's name and the spec that the task runs. If the service no longer has that
+  /// revision, its current spec is shown.
+  public TaskDetail detail(Task task) {
+    var service = state.service(task.getServiceId());
+    if (service == null) {
+      return TaskDetail.getDefaultInstance();
+    }
+    var revision = Revisions.find(service, task.getSpecVersion());
+    var networks = state.objects(Kinds.NETWORK);
+    return TaskDetail.newBuilder()
+        .addAllNetworks(
+            task.getAttachmentsList().stream()
+                .map(each -> networks.get(each.getNetworkId()))
+                .filter(Objects::nonNull)
+                .toList())
+        .setServiceName(service.getSpec().getName())
+        .setSpec(revision == null ? service.getSpec().getTaskTemplate() : revision.getTask())
+        .build();
+  }
+
+  /// Counts tasks as Docker does. Tasks on nodes that are down don't count as running. Desired are
+  /// a replicated service's replicas, a replicated job's maximum concurrency, or the tasks that a
+  /// global service or job should run. Jobs count running tasks of all active iterations, but
+  /// completed tasks only of the current one.
+  ServiceStatus status(Service service) {
+    var running = 0;
+    var completed = 0;
+    var desired = 0;
+    for (var task : state.tasksOfService(service.getId())) {
+      var present = Jobs.isPresent(service, task);
+      if (!present && !Jobs.goesOn(service, task)) {
+        continue;
+      }
+      var observed = task.getStatus().getState();
+      if (observed == TaskState.TASK_STATE_RUNNING && !isOnLostNode(task)) {
+        running++;
+      } else if (present && observed == TaskState.TASK_STATE_COMPLETE) {
+        completed++;
+      }
+      if (task.getDesiredState() == TaskState.TASK_STATE_RUNNING
+          && !(Jobs.isJob(service) && Jobs.isComplete(task))
+          && !Slot.of(task).isNowhere()) {
+        desired++;
+      }
+    }
+    return ServiceStatus.newBuilder()
+        .setRunningTasks(running)
+        .setCompletedTasks(completed)
+        .setDesiredTasks(
+            switch (Mode.of(service.getSpec())) {
+              case REPLICATED -> Defaults.replicas(service.getSpec());
+              case REPLICATED_JOB -> Defaults.maxConcurrent(service.getSpec());
+              case GLOBAL, GLOBAL_JOB -> desired;
+            })
+        .build();
+  }
+
+  private boolean isOnLostNode(Task task) {
+    var node = state.node(task.getNodeId());
+    return node == null || node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+  }
+}

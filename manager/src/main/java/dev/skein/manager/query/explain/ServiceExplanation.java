@@ -1,0 +1,220 @@
+package dev.skein.manager.query.explain;
+
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Updates;
+import dev.skein.manager.plan.reconcile.NodeSlots;
+import dev.skein.manager.plan.schedule.PlacementReasons;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.NodeRefusal;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.SlotExplanation;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Explains in sentences whether and why a service differs from its spec. Depends only on the
+/// replicated state and the time, so every leader gives the same answer.
+public final class ServiceExplanation {
+  /// Maximum slots explained; the rest are only counted.
+  public static final int SLOTS_MAX = 50;
+
+  private final ClusterState state;
+  private final Service service;
+  private final Instant now;
+  private final ServiceRevisions revisions;
+  private final WaitReasons waitReasons;
+  private final SlotSentence sentences;
+  private final ExplainServiceResponse.Builder answer = ExplainServiceResponse.newBuilder();
+  private final Map<String, List<NodeRefusal>> refusals = new HashMap<>();
+  private @Nullable PlacementReasons reasons;
+
+  private ServiceExplanation(ClusterState state, Service service, Instant now) {
+    this.state = state;
+    this.service = service;
+    this.now = now;
+    this.revisions = new ServiceRevisions(service);
+    this.waitReasons = new WaitReasons(state);
+    this.sentences = new SlotSentence(state, service, revisions, now);
+  }
+
+  /// Explains a service.
+  ///
+  /// @param now current time, for remaining delays
+  public static ExplainServiceResponse of(ClusterState state, Service service, Instant now) {
+    return new ServiceExplanation(state, service, now).answer();
+  }
+
+  private ExplainServiceResponse answer() {
+    answer.setServiceId(service.getId()).setServiceName(service.getSpec().getName());
+    if (Jobs.isJob(service)) {
+      return job();
+    }
+    var wrong = new ArrayList<Task>();
+    var running = 0;
+    var filled = 0;
+    for (var lineage : slots().values()) {
+      var filling = lineage.filling();
+      if (filling.isEmpty()) {
+        continue;
+      }
+      var last = filling.getLast();
+      if (!isWell(last) || !revisions.isUpToDate(last, state.node(last.getNodeId()))) {
+        wrong.add(last);
+      }
+      if (NodeSlots.isStranded(last, state)) {
+        continue;
+      }
+      filled++;
+      if (filling.stream().anyMatch(this::isWell)) {
+        running++;
+      }
+    }
+    var wanted =
+        Defaults.isReplicated(service.getSpec())
+            ? Defaults.replicas(service.getSpec())
+            : filled + NodeSlots.of(service, state).unfilled().size();
+    var missing = Math.max(0, wanted - filled);
+    var paused = isStopped();
+    // If no node may run a global service, a task that says so is still to be created.
+    var unseen = wanted == 0 && wrong.isEmpty() && !Defaults.isReplicated(service.getSpec());
+    answer.setWantedTasks(wanted).setAchievedTasks(running);
+    answer.setAsDesired(wrong.isEmpty() && missing == 0 && filled == wanted && !paused && !unseen);
+    answer.setSettled(
+        filled == wanted
+            && !unseen
+            && !Updates.isReplacing(service)
+            && Endpoints.isAllocated(service)
+            && wrong.stream().allMatch(this::stays));
+    answer.addSentences(
+        "Service %s is %s: %d of %d tasks are running."
+            .formatted(
+                service.getSpec().getName(),
+                answer.getAsDesired() ? "as desired" : "not as desired",
+                running,
+                wanted));
+    addUpdate(paused);
+    if (!Endpoints.isAllocated(service)) {
+      answer.addSentences("It waits for its published ports to be allocated.");
+    }
+    if (missing > 0) {
+      answer.addSentences("%d tasks are still to be made.".formatted(missing));
+    }
+    if (filled > wanted) {
+      answer.addSentences("%d tasks too many are still to be removed.".formatted(filled - wanted));
+    }
+    return withSlots(wrong);
+  }
+
+  private ExplainServiceResponse job() {
+    var job = new JobExplanation(state, service, now);
+    answer
+        .setAsDesired(job.isAsDesired())
+        .setSettled(job.isOver())
+        .setWantedTasks(job.total())
+        .setAchievedTasks(job.completed())
+        .addAllSentences(job.sentences());
+    if (!Endpoints.isAllocated(service)) {
+      answer.setAsDesired(false).addSentences("It waits for its published ports to be allocated.");
+    }
+    return withSlots(job.toExplain());
+  }
+
+  private ExplainServiceResponse withSlots(List<Task> wrong) {
+    wrong.stream().limit(SLOTS_MAX).forEach(this::addSlot);
+    answer.setSlotsOmitted(Math.max(0, wrong.size() - SLOTS_MAX));
+    return answer.build();
+  }
+
+  /// Whether a task stays as it is without outside changes. A task without a node counts only once
+  /// the scheduler has looked at it.
+  private boolean stays(Task task) {
+    return sentences.isGivenUp(task)
+        || (NodeSlots.isStranded(task, state)
+            && !(task.getNodeId().isEmpty() && task.getStatus().getErr().isEmpty()));
+  }
+
+  private Map<Slot, Lineage> slots() {
+    var tasks = new TreeMap<Slot, List<Task>>();
+    for (var task : state.tasksOfService(service.getId())) {
+      tasks.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
+    }
+    var slots = new TreeMap<Slot, Lineage>();
+    tasks.forEach((slot, each) -> slots.put(slot, Lineage.of(each)));
+    return slots;
+  }
+
+  private boolean isWell(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+        && !Lineage.isLost(task, state)
+        && !SlotSentence.isUnhealthy(task);
+  }
+
+  private boolean isStopped() {
+    var update = service.getUpdateStatus().getState();
+    return update == UpdateState.UPDATE_STATE_PAUSED
+        || update == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+
+  private void addUpdate(boolean paused) {
+    var update = service.getUpdateStatus();
+    var message = update.getMessage();
+    if (paused && (Updates.isRollingBack(service) || !service.hasPreviousSpec())) {
+      // There is nothing to go back to.
+      answer.addSentences(
+          "Its update has stopped: %s. Update the service again to go on."
+              .formatted(message.isEmpty() ? "paused" : message));
+    } else if (paused) {
+      answer.addSentences(
+          "Its update has stopped: %s. Update the service again to go on, or go back with"
+                  .formatted(message.isEmpty() ? "paused" : message)
+              + " 'skein service update --rollback %s'.".formatted(service.getSpec().getName()));
+    } else if (Updates.isReplacing(service)) {
+      answer.addSentences("An update is under way: %s.".formatted(message));
+    } else if (update.getState() == UpdateState.UPDATE_STATE_CANARY) {
+      var name = service.getSpec().getName();
+      answer.addSentences(
+          ("Its update holds at its canaries: %s. Go on with 'skein service promote %s', or go back"
+                  + " with 'skein service update --rollback %s'.")
+              .formatted(message, name, name));
+    }
+  }
+
+  private void addSlot(Task task) {
+    var slot =
+        SlotExplanation.newBuilder()
+            .setSlot(sentences.name(task))
+            .setTaskId(task.getId())
+            .setNodeId(task.getNodeId())
+            .setState(task.getStatus().getState())
+            .setSentence(sentences.of(waitReasons.explained(task)))
+            .setGivenUp(sentences.isGivenUp(task));
+    if (task.getStatus().getState() == TaskState.TASK_STATE_PENDING) {
+      // Pending tasks with the same revision and node are refused for the same reasons.
+      slot.addAllRefusals(
+          refusals.computeIfAbsent(
+              task.getSpecVersion() + "/" + task.getNodeId(), key -> reasons().refusals(task)));
+    }
+    answer.addSlots(slot);
+  }
+
+  private PlacementReasons reasons() {
+    if (reasons == null) {
+      reasons = new PlacementReasons(state);
+    }
+    return reasons;
+  }
+}

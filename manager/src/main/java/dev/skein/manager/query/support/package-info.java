@@ -1,0 +1,5 @@
+/// Carries the questions of `skein doctor` and `skein support-bundle` to other nodes.
+@NullMarked
+package dev.skein.manager.query.support;
+
+import org.jspecify.annotations.NullMarked;

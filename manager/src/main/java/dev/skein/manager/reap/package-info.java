@@ -1,5 +1,0 @@
-/// Removes finished tasks, deleted services and unused revisions.
-@NullMarked
-package dev.skein.manager.reap;
-
-import org.jspecify.annotations.NullMarked;

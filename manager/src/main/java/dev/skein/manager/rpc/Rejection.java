@@ -1,0 +1,58 @@
+package dev.skein.manager.rpc;
+
+import com.google.errorprone.annotations.FormatMethod;
+import io.grpc.Status;
+import io.grpc.StatusException;
+
+/// A refused request. The message tells the user what is wrong, with the offending value, and what
+/// to do.
+public final class Rejection extends StatusException {
+  private Rejection(Status.Code code, String message) {
+    super(code.toStatus().withDescription(message));
+  }
+
+  public Status.Code code() {
+    return getStatus().getCode();
+  }
+
+  /// The message without gRPC's code.
+  @Override
+  public String getMessage() {
+    return String.valueOf(getStatus().getDescription());
+  }
+
+  /// The request itself is invalid.
+  @FormatMethod
+  public static Rejection invalid(String format, Object... values) {
+    return new Rejection(Status.Code.INVALID_ARGUMENT, format.formatted(values));
+  }
+
+  /// The referenced object does not exist.
+  @FormatMethod
+  public static Rejection notFound(String format, Object... values) {
+    return new Rejection(Status.Code.NOT_FOUND, format.formatted(values));
+  }
+
+  /// A name is taken.
+  @FormatMethod
+  public static Rejection alreadyExists(String format, Object... values) {
+    return new Rejection(Status.Code.ALREADY_EXISTS, format.formatted(values));
+  }
+
+  /// The cluster's current state does not allow the request.
+  @FormatMethod
+  public static Rejection precondition(String format, Object... values) {
+    return new Rejection(Status.Code.FAILED_PRECONDITION, format.formatted(values));
+  }
+
+  /// A limit is reached.
+  @FormatMethod
+  public static Rejection exhausted(String format, Object... values) {
+    return new Rejection(Status.Code.RESOURCE_EXHAUSTED, format.formatted(values));
+  }
+
+  /// The request is based on an outdated version.
+  public static Rejection outOfSequence() {
+    return new Rejection(Status.Code.ABORTED, "update out of sequence");
+  }
+}

@@ -1,0 +1,46 @@
+package dev.skein.manager.rpc.auth;
+
+import dev.skein.proto.v1.AuditTrailGrpc;
+import dev.skein.proto.v1.CertificateAuthorityGrpc;
+import dev.skein.proto.v1.CheckupGrpc;
+import dev.skein.proto.v1.ControlGrpc;
+import dev.skein.proto.v1.DispatcherGrpc;
+import dev.skein.proto.v1.ExecGrpc;
+import dev.skein.proto.v1.ExecRelayGrpc;
+import dev.skein.proto.v1.MembershipGrpc;
+import dev.skein.proto.v1.NodeUpgradesGrpc;
+import dev.skein.proto.v1.ReportsGrpc;
+import dev.skein.proto.v1.UpgradesGrpc;
+import java.util.Map;
+
+/// Which roles may call which service. Unlisted services refuse all callers.
+enum AccessPolicy {
+  /// Includes joining nodes, which have no certificate yet.
+  ANYONE,
+  MEMBERS,
+  MANAGERS;
+
+  private static final Map<String, AccessPolicy> BY_SERVICE =
+      Map.ofEntries(
+          Map.entry(CertificateAuthorityGrpc.SERVICE_NAME, ANYONE),
+          Map.entry(CheckupGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ReportsGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(DispatcherGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(UpgradesGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(NodeUpgradesGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(ControlGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(MembershipGrpc.SERVICE_NAME, MANAGERS));
+
+  static boolean allows(String serviceName, Caller caller) {
+    var policy = BY_SERVICE.get(serviceName);
+    return policy != null
+        && switch (policy) {
+          case ANYONE -> true;
+          case MEMBERS -> caller.isMember();
+          case MANAGERS -> caller.isManager();
+        };
+  }
+}

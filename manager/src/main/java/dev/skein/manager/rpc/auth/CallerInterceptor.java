@@ -1,0 +1,221 @@
+package dev.skein.manager.rpc.auth;
+
+import dev.skein.proto.v1.CertificateAuthorityGrpc;
+import dev.skein.proto.v1.NodeRole;
+import io.grpc.Context;
+import io.grpc.Contexts;
+import io.grpc.Grpc;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.Status;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.time.InstantSource;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/// Identifies the caller by its certificate, refuses calls that its role does not allow, and
+/// provides it as [Caller#current()].
+///
+/// The TLS layer has already verified that the certificate belongs to this cluster. Its validity
+/// period is checked for each call, because connections outlive certificates. A certificate that is
+/// not valid now only allows renewal.
+public final class CallerInterceptor implements ServerInterceptor {
+
+  private static final String SUBJECT = "skein-subject";
+  private static final String RENEWAL =
+      CertificateAuthorityGrpc.getIssueCertificateMethod().getFullMethodName();
+  private static final Metadata.Key<String> ON_BEHALF_OF =
+      Metadata.Key.of("skein-on-behalf-of", Metadata.ASCII_STRING_MARSHALLER);
+
+  /// Current roles of nodes. Certificates may be older.
+  @FunctionalInterface
+  public interface Roster {
+    /// The node's current role: `certified` unless it was demoted, `NODE_ROLE_UNSPECIFIED` if it
+    /// was removed.
+    NodeRole roleOf(String nodeId, NodeRole certified);
+  }
+
+  private final @Nullable Caller local;
+  private final Roster roster;
+  private final InstantSource clock;
+  private final @Nullable CallAudit audit;
+  private final CallLimit calls = new CallLimit();
+
+  private CallerInterceptor(
+      @Nullable Caller local, Roster roster, InstantSource clock, @Nullable CallAudit audit) {
+    this.audit = audit;
+    this.local = local;
+    this.roster = roster;
+    this.clock = clock;
+  }
+
+  /// For the server that other nodes reach over TLS.
+  public static CallerInterceptor forRemoteCalls(Roster roster, InstantSource clock) {
+    return new CallerInterceptor(null, roster, clock, null);
+  }
+
+  /// A new interceptor like this one that writes the audit log.
+  public CallerInterceptor recording(CallAudit audit) {
+    return new CallerInterceptor(local, roster, clock, audit);
+  }
+
+  /// For the in-process server, where this node is the only caller.
+  public static CallerInterceptor forLocalCalls(String nodeId) {
+    return new CallerInterceptor(
+        new Caller(nodeId, NodeRole.NODE_ROLE_MANAGER, null),
+        (ignored, certified) -> certified,
+        () -> Instant.EPOCH,
+        null);
+  }
+
+  /// Headers that forward a call on behalf of `caller`. Servers accept them only from managers.
+  public static Metadata onBehalfOf(Caller caller) {
+    var headers = new Metadata();
+    var end = caller.outOfDate();
+    headers.put(
+        ON_BEHALF_OF,
+        caller.nodeId()
+            + "/"
+            + caller.role().getNumber()
+            + (end == null ? "" : "/" + end.getEpochSecond()));
+    return headers;
+  }
+
+  @Override
+  public <ReqT, RespT> ServerCall.Listener<ReqT> interceptCall(
+      ServerCall<ReqT, RespT> call, Metadata headers, ServerCallHandler<ReqT, RespT> next) {
+    var connected = Caller.ANONYMOUS;
+    Caller certified;
+    try {
+      connected = identify(call);
+      certified = behind(connected, headers);
+    } catch (IllegalArgumentException e) {
+      return refuse(call, connected, Status.UNAUTHENTICATED.withDescription(e.getMessage()));
+    }
+    var caller = present(certified);
+    var method = call.getMethodDescriptor();
+    if (certified.isMember() && !caller.isMember()) {
+      return refuse(
+          call,
+          caller,
+          Status.PERMISSION_DENIED.withDescription(
+              "node " + caller.nodeId() + " is not a member of this swarm (any more)"));
+    }
+    if (caller.outOfDate() != null && !RENEWAL.equals(method.getFullMethodName())) {
+      return refuse(
+          call,
+          caller,
+          Status.UNAUTHENTICATED.withDescription(
+              "the certificate of node %s, valid until %s, can only be renewed (the time here is %s)"
+                  .formatted(caller.nodeId(), caller.outOfDate(), clock.instant())));
+    }
+    if (!AccessPolicy.allows(String.valueOf(method.getServiceName()), caller)) {
+      return refuse(
+          call,
+          caller,
+          Status.PERMISSION_DENIED.withDescription(
+              (caller.isMember() ? "a worker" : "a caller without a certificate")
+                  + " may not call "
+                  + method.getFullMethodName()));
+    }
+    // A forwarded call is recorded by the first manager, which knows the caller's address.
+    var handler =
+        audit != null && certified.equals(connected) ? audit.watching(call, caller, next) : next;
+    var context = Context.current().withValue(Caller.KEY, caller);
+    // The forwarding manager has already counted callers without a certificate.
+    if (caller.isManager() || (connected.isMember() && !caller.isMember())) {
+      return Contexts.interceptCall(context, call, headers, handler);
+    }
+    var holder = CallLimit.holder(caller, call);
+    var max = caller.isMember() ? CallLimit.WORKER : CallLimit.STRANGERS;
+    if (!calls.begin(holder, max)) {
+      return refuse(
+          call,
+          caller,
+          Status.RESOURCE_EXHAUSTED.withDescription(
+              "%s has %d calls open, the limit".formatted(holder, max)));
+    }
+    return calls.counted(holder, Contexts.interceptCall(context, call, headers, handler));
+  }
+
+  /// Whether a manager with a valid certificate makes this call for itself. Doesn't block.
+  public boolean isFromManager(ServerCall<?, ?> call, Metadata headers) {
+    try {
+      var caller = identify(call);
+      return !headers.containsKey(ON_BEHALF_OF)
+          && caller.outOfDate() == null
+          && present(caller).isManager();
+    } catch (IllegalArgumentException unidentified) {
+      return false;
+    }
+  }
+
+  private Caller identify(ServerCall<?, ?> call) {
+    if (local != null) {
+      return local;
+    }
+    var session = call.getAttributes().get(Grpc.TRANSPORT_ATTR_SSL_SESSION);
+    if (session == null) {
+      throw new IllegalArgumentException("only calls over TLS are served");
+    }
+    try {
+      var certificate = (X509Certificate) session.getPeerCertificates()[0];
+      var subject = subject(session, certificate);
+      var valid = Validity.objection(certificate, clock.instant()) == null;
+      return new Caller(
+          subject.nodeId(), subject.role(), valid ? null : certificate.getNotAfter().toInstant());
+    } catch (SSLPeerUnverifiedException e) {
+      return Caller.ANONYMOUS;
+    }
+  }
+
+  /// Parses the name once for each connection.
+  private static NodeSubject subject(SSLSession session, X509Certificate certificate) {
+    if (session.getValue(SUBJECT) instanceof NodeSubject known) {
+      return known;
+    }
+    var subject = NodeSubject.of(certificate);
+    session.putValue(SUBJECT, subject);
+    return subject;
+  }
+
+  private Caller present(Caller certified) {
+    return certified.isMember()
+        ? new Caller(
+            certified.nodeId(),
+            roster.roleOf(certified.nodeId(), certified.role()),
+            certified.outOfDate())
+        : certified;
+  }
+
+  /// The caller that a manager forwards a call for; otherwise `caller` itself.
+  private Caller behind(Caller caller, Metadata headers) {
+    var claim = headers.get(ON_BEHALF_OF);
+    if (claim == null || caller.outOfDate() != null || !present(caller).isManager()) {
+      return caller;
+    }
+    var parts = claim.split("/", -1);
+    var role =
+        parts.length == 2 || parts.length == 3
+            ? NodeRole.forNumber(Integer.parseInt(parts[1]))
+            : null;
+    if (role == null) {
+      throw new IllegalArgumentException("malformed skein-on-behalf-of header: " + claim);
+    }
+    return new Caller(
+        parts[0], role, parts.length == 3 ? Instant.ofEpochSecond(Long.parseLong(parts[2])) : null);
+  }
+
+  private <ReqT> ServerCall.Listener<ReqT> refuse(
+      ServerCall<ReqT, ?> call, Caller caller, Status status) {
+    if (audit != null) {
+      audit.refused(call, caller, status);
+    }
+    call.close(status, new Metadata());
+    return new ServerCall.Listener<>() {};
+  }
+}

@@ -1,0 +1,234 @@
+package dev.skein.manager.session;
+
+import dev.skein.manager.duty.LeaderDuty;
+import dev.skein.manager.fact.ServiceImages;
+import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.session.dispatch.AgentStream;
+import dev.skein.manager.session.dispatch.DispatchLoop;
+import dev.skein.manager.session.dispatch.MeasurementListener;
+import dev.skein.manager.session.log.LogBroker;
+import dev.skein.metrics.Metrics;
+import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.DispatcherGrpc;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.ImageNames;
+import dev.skein.proto.v1.PublishLogsMessage;
+import dev.skein.proto.v1.PublishLogsResponse;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.RegistryAuthRequest;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.IdSource;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.time.InstantSource;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// The agents' RPCs. The leader keeps their sessions; other managers refer them to the leader.
+public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
+    implements LeaderDuty {
+
+  /// Trailer of a refusal: the leader's `host:port`.
+  public static final Metadata.Key<String> LEADER =
+      Metadata.Key.of("skein-leader", Metadata.ASCII_STRING_MARSHALLER);
+
+  private final String nodeId;
+  private final ClusterStore store;
+  private final IdSource ids;
+  private final InstantSource clock;
+  private final Supplier<@Nullable String> leaderAddress;
+  private final LogBroker logs;
+  private final MeasurementListener measurements;
+  private final BooleanSupplier standstill;
+  private final AtomicLong keys = new AtomicLong();
+  private volatile @Nullable DispatchLoop loop;
+
+  /// @param nodeId this manager's node
+  /// @param clock must not jump: node failures are judged by it
+  /// @param leaderAddress `host:port` of the leader's RPCs; null when unknown or this manager leads
+  /// @param logs receives the lines that agents publish
+  /// @param measurements receives the resource usage that agents report
+  /// @param standstill whether a new leadership begins after a long time without a leader
+  public DispatcherService(
+      String nodeId,
+      ClusterStore store,
+      IdSource ids,
+      InstantSource clock,
+      Supplier<@Nullable String> leaderAddress,
+      LogBroker logs,
+      MeasurementListener measurements,
+      BooleanSupplier standstill) {
+    this.nodeId = nodeId;
+    this.store = store;
+    this.ids = ids;
+    this.clock = clock;
+    this.leaderAddress = leaderAddress;
+    this.logs = logs;
+    this.measurements = measurements;
+    this.standstill = standstill;
+  }
+
+  @Override
+  public void begin() {
+    var begun =
+        new DispatchLoop(nodeId, store, ids, clock, logs, measurements, standstill.getAsBoolean());
+    logs.begin(store, begun::execute, begun::send);
+    begun.start();
+    loop = begun;
+  }
+
+  @Override
+  public void end() {
+    var ended = loop;
+    loop = null;
+    if (ended != null) {
+      ended.close(notLeading(), trailers());
+    }
+  }
+
+  /// Sends to a node's agent. Completes with false if it has no session, and perhaps never if this
+  /// manager stops leading.
+  public CompletableFuture<Boolean> send(String to, DispatcherMessage message) {
+    var current = loop;
+    return current == null
+        ? CompletableFuture.completedFuture(false)
+        : CompletableFuture.supplyAsync(() -> current.send(to, message), current::execute);
+  }
+
+  /// Reports the sessions, if this manager leads.
+  public void report(Metrics metrics) {
+    var current = loop;
+    if (current != null) {
+      metrics.gauge(
+          "skein_dispatcher_sessions", "Sessions of nodes with this leader.", current.sessions());
+    }
+  }
+
+  private Status notLeading() {
+    var leader = leaderAddress.get();
+    return leader == null
+        ? Status.UNAVAILABLE.withDescription("this manager does not lead, and knows no leader")
+        : Status.FAILED_PRECONDITION.withDescription(
+            "this manager does not lead; the leader is at " + leader);
+  }
+
+  private Metadata trailers() {
+    var trailers = new Metadata();
+    var leader = leaderAddress.get();
+    if (leader != null) {
+      trailers.put(LEADER, leader);
+    }
+    return trailers;
+  }
+
+  @Override
+  public StreamObserver<AgentMessage> session(StreamObserver<DispatcherMessage> observer) {
+    var out = (ServerCallStreamObserver<DispatcherMessage>) observer;
+    var current = loop;
+    if (current == null) {
+      return refuse(out, notLeading(), trailers());
+    }
+    var caller = Caller.current();
+    if (caller.nodeId().isEmpty()) {
+      return refuse(
+          out,
+          Status.UNAUTHENTICATED.withDescription("a session needs a node's certificate"),
+          new Metadata());
+    }
+    var stream = new AgentStream(keys.incrementAndGet(), caller.nodeId(), out);
+    out.disableAutoRequest();
+    out.setOnReadyHandler(() -> current.writable(stream));
+    out.setOnCancelHandler(() -> current.closed(stream, false));
+    // Each handled message requests one more, so at most this many are in flight.
+    out.request(DispatchLoop.INBOUND_MAX);
+    return new Inbound(current, stream);
+  }
+
+  /// Receives one agent's messages.
+  private static final class Inbound implements StreamObserver<AgentMessage> {
+    private final DispatchLoop loop;
+    private final AgentStream stream;
+    private boolean open;
+
+    private Inbound(DispatchLoop loop, AgentStream stream) {
+      this.loop = loop;
+      this.stream = stream;
+    }
+
+    @Override
+    public void onNext(AgentMessage message) {
+      if (open) {
+        loop.received(stream, message);
+      } else if (message.hasHello()) {
+        open = true;
+        loop.opened(stream, message);
+      } else {
+        loop.execute(
+            () ->
+                stream.fail(
+                    Status.INVALID_ARGUMENT.withDescription("a session begins with a hello"),
+                    new Metadata()));
+      }
+    }
+
+    @Override
+    public void onError(Throwable broken) {
+      loop.closed(stream, false);
+    }
+
+    @Override
+    public void onCompleted() {
+      loop.closed(stream, true);
+    }
+  }
+
+  @Override
+  public StreamObserver<PublishLogsMessage> publishLogs(
+      StreamObserver<PublishLogsResponse> observer) {
+    var out = (ServerCallStreamObserver<PublishLogsResponse>) observer;
+    if (loop == null) {
+      return refuse(out, notLeading(), trailers());
+    }
+    return logs.publish(Caller.current().nodeId(), out);
+  }
+
+  @Override
+  public void getRegistryAuth(RegistryAuthRequest request, StreamObserver<RegistryAuth> out) {
+    var caller = Caller.current().nodeId();
+    answer(out, () -> ServiceImages.authFor(store.state(), caller, request.getTaskId()));
+  }
+
+  @Override
+  public void findNamedImages(ImageNames request, StreamObserver<ImageNames> out) {
+    answer(out, () -> ServiceImages.named(store.state(), request));
+  }
+
+  private <R> void answer(StreamObserver<R> out, Supplier<R> answer) {
+    if (loop == null) {
+      out.onError(notLeading().asRuntimeException(trailers()));
+    } else {
+      out.onNext(answer.get());
+      out.onCompleted();
+    }
+  }
+
+  private static <Q, R> StreamObserver<Q> refuse(
+      StreamObserver<R> out, Status status, Metadata trailers) {
+    out.onError(status.asRuntimeException(trailers));
+    return new StreamObserver<>() {
+      @Override
+      public void onNext(Q ignored) {}
+
+      @Override
+      public void onError(Throwable ignored) {}
+
+      @Override
+      public void onCompleted() {}
+    };
+  }
+}

@@ -1,0 +1,57 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.model.Defaults;
+import java.time.Duration;
+
+/// How long a node may be silent before it counts as down. All times derive from the heartbeat
+/// period.
+///
+/// - A node that stops reporting is down after three missed periods.
+/// - A broken session (the process was killed, or the path broke) suggests death but doesn't prove
+///   it: an agent restarted by its service manager is back within about a second, and its tasks run
+///   on. Waiting two periods lets it return and still beats the missed heartbeats.
+/// - An orderly close means that the daemon is being replaced. Its tasks run on, and it gets longer
+///   to return so that an upgrade moves no task.
+/// - A new leader has heard from no node. It counts from its takeover and adds time per node,
+///   because a thousand handshakes take seconds.
+/// - After a standstill, the managers have just started or had no quorum for long. The nodes'
+///   daemons are probably starting too, or look for a leader only now and then. They get longer:
+///   moving a late node's tasks is worse than detecting a dead node late.
+///
+/// @param period heartbeat period that agents are told
+/// @param silent silence after which a connected node is down
+/// @param broken time to return after a broken session
+/// @param closed time to return after an orderly close
+/// @param unknown time after which a new leader says that it has not heard of a node
+/// @param takeover time that a new leader gives nodes to connect
+/// @param standstill the same for the first leader after a standstill
+/// @param late maximum delay of the leader at which it still judges a deadline
+public record DispatcherTiming(
+    Duration period,
+    Duration silent,
+    Duration broken,
+    Duration closed,
+    Duration unknown,
+    Duration takeover,
+    Duration standstill,
+    Duration late) {
+
+  private static final int BROKEN_PERIODS = 2;
+  private static final int CLOSED_PERIODS = 5;
+  private static final int STANDSTILL_PERIODS = 15;
+  private static final Duration TAKEOVER_PER_NODE = Duration.ofMillis(5);
+
+  /// The timing for a heartbeat period and a number of nodes.
+  public static DispatcherTiming of(Duration period, int nodes) {
+    var handshakes = TAKEOVER_PER_NODE.multipliedBy(nodes);
+    return new DispatcherTiming(
+        period,
+        period.multipliedBy(Defaults.HEARTBEATS_MISSED),
+        period.multipliedBy(BROKEN_PERIODS),
+        period.multipliedBy(CLOSED_PERIODS),
+        period,
+        period.multipliedBy(Defaults.HEARTBEATS_MISSED).plus(handshakes),
+        period.multipliedBy(STANDSTILL_PERIODS).plus(handshakes),
+        period.dividedBy(2));
+  }
+}

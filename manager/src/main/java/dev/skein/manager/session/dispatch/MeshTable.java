@@ -1,0 +1,237 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.Defaults;
+import dev.skein.model.Ports;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.MeshEndpoint;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// The routing mesh's table: the endpoints of each service that publishes ports in ingress mode.
+///
+/// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
+/// unhealthy or no longer wanted, else ready. The table follows from the replicated state, so a new
+/// leader's equals the old one's. Not thread-safe.
+final class MeshTable {
+
+  /// Pause after a broadcast, in nanoseconds per endpoint and session: 3 microseconds for three
+  /// replicas on five nodes. Without it, a service of 10,000 replicas that starts on 1,000 nodes
+  /// would be sent whole at every commit.
+  static final long PACE_NANOS = 200;
+
+  /// Serialized bytes after which endpoints go into the next message: half a node's message limit.
+  static final int PART_BYTES_MAX = ManagerChannels.MESSAGE_BYTES_MAX / 2;
+
+  private final TreeMap<String, MeshService> services = new TreeMap<>();
+  private final Set<String> dirty = new TreeSet<>();
+  private final Set<String> unsent = new TreeSet<>();
+  private Instant quietUntil = Instant.EPOCH;
+  // Shared by all sessions that open before the table changes.
+  private @Nullable List<MeshUpdate> complete;
+
+  MeshTable(ClusterState state) {
+    reset(state);
+  }
+
+  /// Rebuilds the table from a state and marks the differences as unsent.
+  void reset(ClusterState state) {
+    dirty.addAll(services.keySet());
+    state.services().keys().forEach(dirty::add);
+    refresh(state);
+  }
+
+  /// Updates the services that a commit affects.
+  void committed(Commit commit) {
+    for (var change : commit.changes()) {
+      var task = change.of(Kinds.TASK);
+      if (task != null) {
+        if (isVisible(task.before()) || isVisible(task.after())) {
+          dirty.add(task.object().getServiceId());
+        }
+      } else if (change.is(Kinds.SERVICE)) {
+        dirty.add(change.id());
+      } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
+          && !reach(before).equals(reach(after))) {
+        for (var there : commit.after().tasksOfNode(change.id())) {
+          if (isVisible(there)) {
+            dirty.add(there.getServiceId());
+          }
+        }
+      }
+    }
+    refresh(commit.after());
+  }
+
+  private static boolean isVisible(@Nullable Task task) {
+    return task != null && task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
+  }
+
+  /// Whether the task's node has given it up and is stopping it.
+  static boolean isUnhealthy(TaskStatus status) {
+    return status.getHealth().getStatus() == HealthState.HEALTH_STATE_UNHEALTHY;
+  }
+
+  /// The node's address; empty when it is down or removed.
+  private static String reach(@Nullable Node node) {
+    return node == null || node.getStatus().getState() == NodeState.NODE_STATE_DOWN
+        ? ""
+        : node.getStatus().getAddr();
+  }
+
+  private void refresh(ClusterState state) {
+    for (var id : dirty) {
+      var service = state.service(id);
+      var next = service == null ? null : service(state, service);
+      var before = next == null ? services.remove(id) : services.put(id, next);
+      if (next == null ? before != null : !next.equals(before)) {
+        unsent.add(id);
+        complete = null;
+      }
+    }
+    dirty.clear();
+  }
+
+  private static @Nullable MeshService service(ClusterState state, Service service) {
+    var mesh = MeshService.newBuilder().setServiceId(service.getId());
+    for (var port : service.getEndpoint().getPortsList()) {
+      if (port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST && port.getPublishedPort() != 0) {
+        mesh.addPorts(port);
+      }
+    }
+    if (mesh.getPortsCount() == 0) {
+      return null;
+    }
+    mesh.setServiceName(service.getSpec().getName());
+    if (Defaults.scalesToZero(service.getSpec())) {
+      mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));
+    }
+    for (var task : state.tasksOfService(service.getId())) {
+      if (!isVisible(task)) {
+        continue;
+      }
+      var address = reach(state.node(task.getNodeId()));
+      if (!address.isEmpty()) {
+        mesh.addEndpoints(
+            MeshEndpoint.newBuilder()
+                .setTaskId(task.getId())
+                .setAddr(address)
+                .addAllPorts(published(mesh.getPortsList(), task.getStatus().getPortsList()))
+                .setDraining(!TaskStates.wantsToRun(task) || isUnhealthy(task.getStatus())));
+      }
+    }
+    return mesh.build();
+  }
+
+  /// Only the task's ports behind published ones: its node may tell many others, and the table goes
+  /// to every node.
+  private static List<PortConfig> published(List<PortConfig> published, List<PortConfig> told) {
+    return published.stream()
+        .flatMap(port -> told.stream().filter(each -> isBehind(each, port)).limit(1))
+        .distinct()
+        .toList();
+  }
+
+  private static boolean isBehind(PortConfig port, PortConfig published) {
+    return port.getTargetPort() == published.getTargetPort()
+        && Ports.protocol(port) == Ports.protocol(published);
+  }
+
+  /// Whether the task is an endpoint, ready or draining.
+  boolean contains(ClusterState state, Task task) {
+    return isVisible(task)
+        && services.containsKey(task.getServiceId())
+        && !reach(state.node(task.getNodeId())).isEmpty();
+  }
+
+  /// The whole table, for a new session.
+  List<MeshUpdate> complete() {
+    var built = complete;
+    if (built == null) {
+      built =
+          parts(
+              MeshUpdate.newBuilder().setComplete(true).addAllServices(services.values()).build());
+      complete = built;
+    }
+    return built;
+  }
+
+  /// Splits an update into messages.
+  private static List<MeshUpdate> parts(MeshUpdate update) {
+    if (update.getSerializedSize() <= PART_BYTES_MAX) {
+      return List.of(update);
+    }
+    var parts = new ArrayList<MeshUpdate>();
+    var part = update.toBuilder().clearServices();
+    var bytes = 0;
+    for (var service : update.getServicesList()) {
+      var head = service.toBuilder().clearEndpoints().build();
+      var endpoints = service.getEndpointsList();
+      var from = 0;
+      do {
+        if (bytes >= PART_BYTES_MAX) {
+          parts.add(part.setMore(true).build());
+          part = MeshUpdate.newBuilder();
+          bytes = 0;
+        }
+        bytes += head.getSerializedSize();
+        var to = from;
+        while (to < endpoints.size() && bytes < PART_BYTES_MAX) {
+          bytes += endpoints.get(to++).getSerializedSize();
+        }
+        part.addServices(head.toBuilder().addAllEndpoints(endpoints.subList(from, to)));
+        from = to;
+      } while (from < endpoints.size());
+    }
+    parts.add(part.build());
+    return parts;
+  }
+
+  /// The changes since the last broadcast; empty when none are to be sent now.
+  List<MeshUpdate> changed(int sessions, Instant now) {
+    if (unsent.isEmpty() || now.isBefore(quietUntil)) {
+      return List.of();
+    }
+    var update = MeshUpdate.newBuilder();
+    var endpoints = 0L;
+    for (var id : unsent) {
+      var service = services.get(id);
+      if (service == null) {
+        update.addRemoved(id);
+      } else {
+        update.addServices(service);
+        endpoints += service.getEndpointsCount();
+      }
+    }
+    unsent.clear();
+    quietUntil = now.plus(Duration.ofNanos(endpoints * sessions * PACE_NANOS));
+    return parts(update.build());
+  }
+
+  /// When the next broadcast is due, or null.
+  @Nullable Instant wakeAt() {
+    return unsent.isEmpty() ? null : quietUntil;
+  }
+}

@@ -1,0 +1,93 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.Assignments;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// One agent's open session and the changes still to be sent to it.
+///
+/// Not thread-safe: owned by the dispatcher's core.
+final class NodeSession {
+
+  final long key;
+  final String nodeId;
+  final String id;
+  private long sequence;
+  private final Map<String, AssignedTask> updated = new LinkedHashMap<>();
+  private final List<String> removed = new ArrayList<>();
+  private final List<String> drained = new ArrayList<>();
+
+  /// @param key the session's number in the dispatcher
+  /// @param id the session id sent to the agent
+  NodeSession(long key, String nodeId, String id) {
+    this.key = key;
+    this.nodeId = nodeId;
+    this.id = id;
+  }
+
+  /// All tasks of the node, to begin a session.
+  Assignments complete(List<AssignedTask> tasks) {
+    updated.clear();
+    removed.clear();
+    var from = sequence++;
+    return Assignments.newBuilder()
+        .setType(Assignments.Type.TYPE_COMPLETE)
+        .setAppliesTo(from)
+        .setResultsIn(sequence)
+        .addAllUpdated(tasks)
+        .build();
+  }
+
+  /// Adds a task to the next increment. Keeps a spec that was not sent yet.
+  void update(AssignedTask task) {
+    updated.merge(
+        task.getTask().getId(),
+        task,
+        (before, after) ->
+            before.hasSpec() && !after.hasSpec()
+                ? before.toBuilder().setTask(after.getTask()).build()
+                : after);
+  }
+
+  /// The task no longer exists.
+  void remove(String taskId) {
+    updated.remove(taskId);
+    removed.add(taskId);
+  }
+
+  /// The task may be signalled.
+  void drained(String taskId) {
+    drained.add(taskId);
+  }
+
+  /// Whether the next increment has any content.
+  boolean hasIncrement() {
+    return !updated.isEmpty() || !removed.isEmpty();
+  }
+
+  /// The changes since the last assignments.
+  Assignments increment() {
+    var from = sequence++;
+    var assignments =
+        Assignments.newBuilder()
+            .setType(Assignments.Type.TYPE_INCREMENTAL)
+            .setAppliesTo(from)
+            .setResultsIn(sequence)
+            .addAllUpdated(updated.values())
+            .addAllRemoved(removed)
+            .build();
+    updated.clear();
+    removed.clear();
+    return assignments;
+  }
+
+  /// Removes and returns the tasks that may be signalled.
+  List<String> takeDrained() {
+    var taken = List.copyOf(drained);
+    drained.clear();
+    return taken;
+  }
+}

@@ -1,0 +1,76 @@
+package dev.skein.manager.session.dispatch;
+
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.ServiceTraffic;
+import dev.skein.proto.v1.TaskStats;
+import java.util.HashSet;
+import java.util.function.Predicate;
+
+/// Validates and limits the resource usage that a node reports. Not thread-safe.
+///
+/// @param intake collects the remarks
+record UsageIntake(Intake intake) {
+  /// @param isTask whether a task belongs to the node
+  /// @param isService whether a service exists
+  NodeStats stats(NodeStats told, Predicate<String> isTask, Predicate<String> isService) {
+    var taken = NodeStats.newBuilder();
+    if (told.hasNode()) {
+      taken.setNode(usage(told.getNode()));
+    }
+    var tasks = new HashSet<String>();
+    for (var task : told.getTasksList()) {
+      // A task may just have been removed; that is not worth a remark.
+      if (isTask.test(task.getTaskId()) && tasks.add(task.getTaskId())) {
+        taken.addTasks(usage(task));
+      }
+    }
+    var services = new HashSet<String>();
+    for (var service : told.getServicesList()) {
+      if (isService.test(service.getServiceId()) && services.add(service.getServiceId())) {
+        taken.addServices(traffic(service));
+      }
+    }
+    return taken.build();
+  }
+
+  private NodeUsage usage(NodeUsage told) {
+    return NodeUsage.newBuilder()
+        .setNanoCpus(intake.amount("CPU time", told.getNanoCpus()))
+        .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
+        .setReadBytesPerSecond(intake.amount("bytes read", told.getReadBytesPerSecond()))
+        .setWrittenBytesPerSecond(intake.amount("bytes written", told.getWrittenBytesPerSecond()))
+        .setReceivedBytesPerSecond(
+            intake.amount("bytes received", told.getReceivedBytesPerSecond()))
+        .setSentBytesPerSecond(intake.amount("bytes sent", told.getSentBytesPerSecond()))
+        .build();
+  }
+
+  private TaskStats usage(TaskStats told) {
+    return TaskStats.newBuilder()
+        .setTaskId(told.getTaskId())
+        .setNanoCpus(intake.amount("CPU time", told.getNanoCpus()))
+        .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
+        .setReadBytesPerSecond(intake.amount("bytes read", told.getReadBytesPerSecond()))
+        .setWrittenBytesPerSecond(intake.amount("bytes written", told.getWrittenBytesPerSecond()))
+        .setProcesses(told.getProcesses())
+        .build();
+  }
+
+  private ServiceTraffic traffic(ServiceTraffic told) {
+    var rate = told.getConnectionsPerSecond();
+    if (!(rate >= 0 && rate <= Intake.AMOUNT)) {
+      intake.remark("%s connections per second", rate);
+      rate = 0;
+    }
+    return ServiceTraffic.newBuilder()
+        .setServiceId(told.getServiceId())
+        .setOpen(intake.amount("connections", told.getOpen()))
+        .setWaiting(intake.amount("waiting connections", told.getWaiting()))
+        .setConnectionsPerSecond(rate)
+        .setReceivedBytesPerSecond(
+            intake.amount("bytes received", told.getReceivedBytesPerSecond()))
+        .setSentBytesPerSecond(intake.amount("bytes sent", told.getSentBytesPerSecond()))
+        .build();
+  }
+}

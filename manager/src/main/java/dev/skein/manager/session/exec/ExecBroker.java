@@ -1,0 +1,186 @@
+package dev.skein.manager.session.exec;
+
+import com.google.protobuf.Empty;
+import dev.skein.manager.duty.LeaderDuty;
+import dev.skein.manager.query.ExecTarget;
+import dev.skein.manager.rpc.LeaderChannel;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.ExecGrpc;
+import dev.skein.proto.v1.ExecInput;
+import dev.skein.proto.v1.ExecOutput;
+import dev.skein.proto.v1.ExecRelayGrpc;
+import dev.skein.proto.v1.ExecRun;
+import dev.skein.state.ClusterState;
+import io.grpc.BindableService;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Connects a manager's call of `Exec.Run` with the node of its task. The leader invites the node
+/// in its session, and only that node may answer, once. Thread-safe.
+public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDuty {
+  /// Commands at once on one node. With its log streams they stay below its limit of calls.
+  static final int NODE_RUNS_MAX = 128;
+
+  private static final Logger LOG = LoggerFactory.getLogger(ExecBroker.class);
+  private static final int INVITATION_SECONDS = 20;
+
+  /// Sends to nodes.
+  @FunctionalInterface
+  public interface Sessions {
+    /// Completes with false if the node has no session.
+    CompletableFuture<Boolean> send(String nodeId, DispatcherMessage message);
+  }
+
+  private final Supplier<ClusterState> state;
+  private final Sessions sessions;
+  private final Map<String, RelayedRun> runs = new ConcurrentHashMap<>();
+  private boolean leading;
+
+  /// Refuses all calls until [#begin].
+  public ExecBroker(Supplier<ClusterState> state, Sessions sessions) {
+    this.state = state;
+    this.sessions = sessions;
+  }
+
+  @Override
+  public synchronized void begin() {
+    leading = true;
+  }
+
+  @Override
+  public synchronized void end() {
+    leading = false;
+    runs.values().forEach(run -> run.fail("the swarm's leader changed"));
+  }
+
+  @Override
+  public void run(ExecRun request, StreamObserver<ExecOutput> client) {
+    try {
+      invite(request.getId(), open(request, (ServerCallStreamObserver<ExecOutput>) client));
+    } catch (Rejection e) {
+      client.onError(e);
+    } catch (StatusException e) {
+      client.onError(e);
+    }
+  }
+
+  private synchronized RelayedRun open(ExecRun request, ServerCallStreamObserver<ExecOutput> client)
+      throws Rejection, StatusException {
+    if (!leading) {
+      var trailers = new Metadata();
+      trailers.put(LeaderChannel.NOT_BEGUN, "true");
+      throw Status.UNAVAILABLE.withDescription("this manager does not lead").asException(trailers);
+    }
+    var id = request.getId();
+    if (id.isEmpty() || runs.containsKey(id)) {
+      throw Status.INVALID_ARGUMENT.withDescription("a command needs a new id").asException();
+    }
+    var task = ExecTarget.find(state.get(), request.getTarget());
+    if (runs.values().stream().filter(run -> run.isOn(task.getNodeId())).count() >= NODE_RUNS_MAX) {
+      throw Status.RESOURCE_EXHAUSTED
+          .withDescription("the task's node runs " + NODE_RUNS_MAX + " commands already, its limit")
+          .asException();
+    }
+    // Without the command, which may hold a password.
+    LOG.info("manager {} runs a command in task {}", Caller.current().nodeId(), task.getId());
+    var run =
+        new RelayedRun(
+            request.toBuilder().setTarget(task.getId()).build(),
+            task.getNodeId(),
+            client,
+            () -> runs.remove(id));
+    runs.put(id, run);
+    return run;
+  }
+
+  private void invite(String id, RelayedRun run) {
+    var _ =
+        sessions
+            .send(run.nodeId(), DispatcherMessage.newBuilder().setExecInvitation(id).build())
+            .thenAccept(
+                sent -> {
+                  if (!sent) {
+                    run.fail("the task's node is not connected");
+                  }
+                });
+    CompletableFuture.delayedExecutor(INVITATION_SECONDS, TimeUnit.SECONDS).execute(run::expire);
+  }
+
+  @Override
+  public void send(ExecInput input, StreamObserver<Empty> sender) {
+    var run = runs.get(input.getId());
+    if (run == null) {
+      sender.onError(RelayedRun.NOT_RUNNING.asException());
+    } else {
+      run.send(input, sender);
+    }
+  }
+
+  /// The service that invited nodes call.
+  public BindableService relay() {
+    return new ExecRelayGrpc.ExecRelayImplBase() {
+      @Override
+      public StreamObserver<ExecOutput> serve(StreamObserver<ExecInput> node) {
+        return new NodeCall(Caller.current().nodeId(), (ServerCallStreamObserver<ExecInput>) node);
+      }
+    };
+  }
+
+  private final class NodeCall implements StreamObserver<ExecOutput> {
+    private final String nodeId;
+    private final ServerCallStreamObserver<ExecInput> call;
+    private @Nullable RelayedRun run;
+    private boolean refused;
+
+    NodeCall(String nodeId, ServerCallStreamObserver<ExecInput> call) {
+      this.nodeId = nodeId;
+      this.call = call;
+      call.disableAutoRequest();
+      call.setOnCancelHandler(this::onCompleted);
+      call.request(1);
+    }
+
+    @Override
+    public void onNext(ExecOutput output) {
+      if (run != null) {
+        run.received(output);
+        return;
+      }
+      var invited = runs.get(output.getInvitation());
+      if (invited != null && invited.isOn(nodeId) && invited.accept(call)) {
+        run = invited;
+      } else {
+        onCompleted();
+      }
+    }
+
+    @Override
+    public void onError(Throwable broken) {
+      onCompleted();
+    }
+
+    @Override
+    public void onCompleted() {
+      if (run != null) {
+        run.fail("the connection to the task's node broke");
+      } else if (!refused) {
+        refused = true;
+        call.onError(
+            Status.NOT_FOUND.withDescription("this node has no such invitation").asException());
+      }
+    }
+  }
+}

@@ -1,0 +1,261 @@
+package dev.skein.manager.session.network;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.session.network.NetworkMembers.MemberKey;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.NetworkService;
+import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Tells each node of its peers and of the networks in which it has an endpoint: everything at
+/// first, then the changes. A commit costs its changed members times the nodes of their networks.
+///
+/// The content follows from the replicated state, so a new leader's equals the old one's. Not
+/// thread-safe: owned by the dispatcher's core.
+public final class NetworkFeed {
+  private final BiConsumer<String, NetworkUpdate> send;
+  private final Map<String, NetworkRoster> rosters = new TreeMap<>();
+  private final Map<String, Subscriber> subscribers = new TreeMap<>();
+  private final Map<String, NetworkRoster> changed = new TreeMap<>();
+  // The updates being built, by node.
+  private final Map<String, NetworkParts> updates = new TreeMap<>();
+  // What the rosters hold for each service, and for each task or node.
+  private final Map<String, Map<MemberKey, NetworkService>> services = new HashMap<>();
+  private final Map<String, Map<MemberKey, NetworkEndpoint>> endpoints = new HashMap<>();
+  private Map<String, NetworkPeer> peers = Map.of();
+  private ClusterState state;
+
+  private static final class Subscriber {
+    private final Set<String> networks = new HashSet<>();
+    private long sent;
+    private long applied;
+  }
+
+  /// @param send takes a subscribed node's id and its next message
+  public NetworkFeed(ClusterState state, BiConsumer<String, NetworkUpdate> send) {
+    this.state = state;
+    this.send = send;
+    reset(state);
+  }
+
+  /// Starts over from a state, without subscribers.
+  public void reset(ClusterState from) {
+    state = from;
+    peers = PeerClaims.peers(state);
+    Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
+    state.services().keys().forEach(this::refreshService);
+    new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
+    flush();
+  }
+
+  // ---- Nodes
+
+  /// Sends a node all that it needs, and the changes from now on. Does nothing if the node is
+  /// subscribed already or has no overlay networks.
+  public void subscribe(String nodeId, NodeDescription description) {
+    if (Networks.lack(description, Networks.OVERLAY_CAPABILITY) != null
+        || subscribers.putIfAbsent(nodeId, new Subscriber()) != null) {
+      return;
+    }
+    update(nodeId)
+        .room(0)
+        .setComplete(true)
+        .setDataPathPort(NetworkCatalog.dataPathPort(state))
+        .setIngress(ingress(state));
+    peers.keySet().forEach(id -> tellPeer(nodeId, id));
+    rosters.forEach((id, roster) -> tell(nodeId, id, roster));
+    flush();
+  }
+
+  /// The node's session has ended.
+  public void unsubscribe(String nodeId) {
+    subscribers.remove(nodeId);
+  }
+
+  /// The node has applied its updates up to this one.
+  public void applied(String nodeId, long sequence) {
+    var subscriber = subscribers.get(nodeId);
+    if (subscriber != null) {
+      subscriber.applied = Math.min(sequence, subscriber.sent);
+    }
+  }
+
+  /// The nodes of the task's networks that may not know its present state yet, each with the
+  /// sequence of the update that tells it. A node without a session learns it by its next first.
+  public Map<String, Long> unaware(Task task) {
+    var unaware = new HashMap<String, Long>();
+    for (var attachment : task.getAttachmentsList()) {
+      var roster = rosters.get(attachment.getNetworkId());
+      for (var nodeId : roster == null ? Set.<String>of() : roster.nodes()) {
+        var subscriber = subscribers.get(nodeId);
+        if (subscriber == null || subscriber.applied < subscriber.sent) {
+          unaware.put(nodeId, subscriber == null ? 1 : subscriber.sent);
+        }
+      }
+    }
+    return unaware;
+  }
+
+  // ---- Commits
+
+  /// Sends the changes of a commit to the nodes that they concern.
+  public void committed(Commit commit) {
+    state = commit.after();
+    var hasSettings = false;
+    var hasPeers = false;
+    for (var change : commit.changes()) {
+      if (change.object() instanceof Task task) {
+        refresh(task);
+      } else if (change.is(Kinds.SERVICE)) {
+        refreshService(change.id());
+      } else if (change.is(Kinds.NODE)) {
+        refreshNode(change.id());
+        hasPeers |= changesPeers(commit.before().node(change.id()), state.node(change.id()));
+      } else {
+        hasSettings |= change.is(Kinds.NETWORK) || change.is(Kinds.CLUSTER);
+      }
+    }
+    if (hasPeers) {
+      refreshPeers();
+    }
+    if (hasSettings && !ingress(commit.before()).equals(ingress(state))) {
+      var ingress = ingress(state);
+      subscribers.keySet().forEach(nodeId -> update(nodeId).room(0).setIngress(ingress));
+    }
+    flush();
+  }
+
+  private static Network ingress(ClusterState state) {
+    return Objects.requireNonNullElse(NetworkCatalog.ingress(state), Network.getDefaultInstance());
+  }
+
+  private void refreshNode(String id) {
+    refreshHolder(id);
+    if (!rosters.isEmpty()) {
+      state.tasksOfNode(id).forEach(this::refresh);
+    }
+  }
+
+  private static boolean changesPeers(@Nullable Node before, @Nullable Node after) {
+    return !Objects.equals(NetworkMembers.peer(before), NetworkMembers.peer(after))
+        || (before != null && after != null && Lineage.isDown(before) != Lineage.isDown(after));
+  }
+
+  private void refreshPeers() {
+    var before = peers;
+    peers = PeerClaims.peers(state);
+    for (var id : differences(before, peers)) {
+      subscribers.keySet().forEach(nodeId -> tellPeer(nodeId, id));
+    }
+  }
+
+  private void tellPeer(String nodeId, String peerId) {
+    var peer = peers.get(peerId);
+    if (peer == null) {
+      update(nodeId).room(peerId.length()).addRemovedPeers(peerId);
+    } else {
+      update(nodeId).room(peer.getSerializedSize()).addPeers(peer);
+    }
+  }
+
+  private void refresh(Task task) {
+    if (task.getAttachmentsCount() > 0) {
+      refreshHolder(task.getId());
+    }
+  }
+
+  private void refreshService(String id) {
+    var members = NetworkMembers.ofService(state, id);
+    for (var key : replace(services, id, members)) {
+      edit(key).setService(key.id(), members.get(key));
+    }
+  }
+
+  private void refreshHolder(String id) {
+    var members = NetworkMembers.ofHolder(state, id);
+    for (var key : replace(endpoints, id, members)) {
+      edit(key).setEndpoint(key.id(), members.get(key));
+    }
+  }
+
+  /// Replaces an object's members, and returns those that came, went or changed.
+  private static <M> Set<MemberKey> replace(
+      Map<String, Map<MemberKey, M>> all, String id, Map<MemberKey, M> after) {
+    return differences(after.isEmpty() ? all.remove(id) : all.put(id, after), after);
+  }
+
+  private static <K, V> Set<K> differences(@Nullable Map<K, V> before, Map<K, V> after) {
+    var keys = new HashSet<>(after.keySet());
+    if (before != null) {
+      keys.addAll(before.keySet());
+      keys.removeIf(key -> Objects.equals(before.get(key), after.get(key)));
+    }
+    return keys;
+  }
+
+  private NetworkRoster edit(MemberKey key) {
+    var roster = rosters.computeIfAbsent(key.networkId(), NetworkRoster::new);
+    changed.put(key.networkId(), roster);
+    return roster;
+  }
+
+  // ---- Sending
+
+  private NetworkParts update(String nodeId) {
+    return updates.computeIfAbsent(nodeId, _ -> new NetworkParts());
+  }
+
+  private void tell(String nodeId, String networkId, NetworkRoster roster) {
+    var subscriber = subscribers.get(nodeId);
+    if (subscriber == null) {
+      return;
+    }
+    var network = state.objects(Kinds.NETWORK).get(networkId);
+    if (network == null || !roster.nodes().contains(nodeId)) {
+      if (subscriber.networks.remove(networkId)) {
+        update(nodeId).room(networkId.length()).addRemovedNetworks(networkId);
+      }
+    } else if (subscriber.networks.add(networkId)) {
+      roster.writeAll(network, update(nodeId));
+    } else {
+      roster.writeChanges(update(nodeId));
+    }
+  }
+
+  private void flush() {
+    changed.forEach(
+        (id, roster) -> {
+          roster.audience().forEach(nodeId -> tell(nodeId, id, roster));
+          roster.told();
+          if (roster.isEmpty()) {
+            rosters.remove(id);
+          }
+        });
+    changed.clear();
+    updates.forEach(
+        (nodeId, update) -> {
+          var subscriber = Objects.requireNonNull(subscribers.get(nodeId));
+          update.finish(++subscriber.sent).forEach(part -> send.accept(nodeId, part));
+        });
+    updates.clear();
+  }
+}

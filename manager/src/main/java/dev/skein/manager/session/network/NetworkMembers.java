@@ -1,0 +1,167 @@
+package dev.skein.manager.session.network;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.TaskTemplates;
+import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.Networks;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.NetworkDelta;
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.NetworkService;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Describes services, tasks, containers and nodes as members of networks. Pure functions of the
+/// state.
+public final class NetworkMembers {
+  /// Serialized bytes of the members that [#detail] lists.
+  private static final int DETAIL_BYTES_MAX = ManagerChannels.MESSAGE_BYTES_MAX / 2;
+
+  private NetworkMembers() {}
+
+  /// A service or an endpoint in one network.
+  record MemberKey(String networkId, String id) {}
+
+  /// A service being removed has no names any more: a new one may have taken them.
+  static Map<MemberKey, NetworkService> ofService(ClusterState state, String id) {
+    var service = state.service(id);
+    var members = new LinkedHashMap<MemberKey, NetworkService>();
+    if (service == null || service.getPendingDelete()) {
+      return members;
+    }
+    for (var joined : service.getSpec().getTaskTemplate().getNetworksList()) {
+      if (Networks.isLocal(joined.getTarget())) {
+        continue;
+      }
+      var member =
+          NetworkService.newBuilder()
+              .setServiceId(id)
+              .addNames(service.getSpec().getName())
+              .addAllNames(joined.getAliasesList().stream().filter(Networks::isName).toList())
+              .addAllPorts(service.getEndpoint().getPortsList());
+      for (var ip : service.getEndpoint().getVirtualIpsList()) {
+        if (ip.getNetworkId().equals(joined.getTarget())) {
+          member.addVirtualIps(Networks.bare(ip.getAddr()));
+        }
+      }
+      members.put(new MemberKey(joined.getTarget(), id), member.build());
+    }
+    return members;
+  }
+
+  /// The endpoints of a task, or of a node's one-off containers.
+  static Map<MemberKey, NetworkEndpoint> ofHolder(ClusterState state, String id) {
+    var members = new LinkedHashMap<MemberKey, NetworkEndpoint>();
+    var task = state.task(id);
+    var node = state.node(task == null ? id : task.getNodeId());
+    if (node == null) {
+      return members;
+    }
+    if (task == null) {
+      for (var container : node.getContainerAttachmentsList()) {
+        if (container.hasAttachment()) {
+          var endpoint =
+              NetworkEndpoint.newBuilder()
+                  .setId(container.getRequest().getContainerId())
+                  .addAllNames(container.getRequest().getNamesList())
+                  .setReady(!Lineage.isDown(node));
+          add(members, endpoint, node, container.getAttachment());
+        }
+      }
+    } else if (!Lineage.wasNeverAssigned(task)
+        && !TaskStates.isTerminal(task.getStatus().getState())) {
+      task.getAttachmentsList()
+          .forEach(each -> add(members, endpoint(state, task, node), node, each));
+    }
+    return members;
+  }
+
+  private static NetworkEndpoint.Builder endpoint(ClusterState state, Task task, Node node) {
+    var status = task.getStatus();
+    var isWanted = TaskStates.wantsToRun(task) && !Lineage.isDown(node);
+    var service = Objects.requireNonNull(state.service(task.getServiceId()));
+    var endpoint =
+        NetworkEndpoint.newBuilder()
+            .setId(task.getId())
+            .setServiceId(task.getServiceId())
+            .addNames(Slot.taskName(service.getSpec().getName(), task))
+            .setReady(
+                isWanted
+                    && status.getState() == TaskState.TASK_STATE_RUNNING
+                    && status.getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY);
+    var revision = Revisions.find(service, task.getSpecVersion());
+    // The slot's next task may have the same hostname.
+    if (isWanted && revision != null) {
+      var template = revision.getTask().getContainerSpec().getHostname();
+      var hostname = TaskTemplates.expanded(template, service, node, task);
+      if (Networks.isName(hostname)) {
+        endpoint.addNames(hostname);
+      }
+    }
+    return endpoint;
+  }
+
+  private static void add(
+      Map<MemberKey, NetworkEndpoint> members,
+      NetworkEndpoint.Builder endpoint,
+      Node node,
+      NetworkAttachment attachment) {
+    endpoint.setNodeId(node.getId()).setNodeAddr(dataPathAddr(node));
+    attachment.getAddressesList().forEach(each -> endpoint.addAddresses(Networks.bare(each)));
+    members.put(new MemberKey(attachment.getNetworkId(), endpoint.getId()), endpoint.build());
+  }
+
+  /// Null if the node takes no part in overlay networks.
+  static @Nullable NetworkPeer peer(@Nullable Node node) {
+    if (node == null || Networks.lack(node.getDescription(), Networks.OVERLAY_CAPABILITY) != null) {
+      return null;
+    }
+    return NetworkPeer.newBuilder()
+        .setNodeId(node.getId())
+        .setAddr(dataPathAddr(node))
+        .setAdvertiseAddr(node.getStatus().getAddr())
+        .setWireguardKey(node.getDescription().getWireguardKey())
+        .setHostname(node.getDescription().getHostname())
+        .build();
+  }
+
+  static String dataPathAddr(Node node) {
+    var own = node.getDescription().getDataPathAddr();
+    return own.isEmpty() ? node.getStatus().getAddr() : own;
+  }
+
+  /// A network's services and endpoints for `network inspect`, as many as fit into an answer.
+  public static NetworkDelta detail(ClusterState state, String networkId) {
+    var detail = NetworkDelta.newBuilder().setNetworkId(networkId);
+    var bytes = 0;
+    for (var id : state.services().keys()) {
+      var service = ofService(state, id).get(new MemberKey(networkId, id));
+      if (service != null && bytes < DETAIL_BYTES_MAX) {
+        detail.addServices(service);
+        bytes += service.getSerializedSize();
+      }
+    }
+    for (var holder : new TreeSet<>(NetworkCatalog.holders(state, networkId))) {
+      for (var member : ofHolder(state, holder).entrySet()) {
+        if (member.getKey().networkId().equals(networkId) && bytes < DETAIL_BYTES_MAX) {
+          detail.addEndpoints(member.getValue());
+          bytes += member.getValue().getSerializedSize();
+        }
+      }
+    }
+    return detail.build();
+  }
+}

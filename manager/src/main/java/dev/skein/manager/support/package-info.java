@@ -1,5 +1,0 @@
-/// Carries the questions of `skein doctor` and `skein support-bundle` to other nodes.
-@NullMarked
-package dev.skein.manager.support;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Keeps replicas with their local volumes.
-@NullMarked
-package dev.skein.manager.volume;
-
-import org.jspecify.annotations.NullMarked;

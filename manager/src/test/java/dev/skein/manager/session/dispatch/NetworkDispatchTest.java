@@ -1,0 +1,227 @@
+package dev.skein.manager.session.dispatch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.skein.model.Features;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.AgentHello;
+import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Network;
+import dev.skein.proto.v1.NetworkEndpoint;
+import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.NetworkUpdate;
+import dev.skein.proto.v1.NetworksApplied;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/// What the dispatcher tells nodes of networks. Tasks t1 and t2 run on n1 and n2; n3 has none.
+class NetworkDispatchTest {
+  private final DispatchWorld world = new DispatchWorld();
+  private final long n1;
+  private final long n2;
+  private final long n3;
+
+  NetworkDispatchTest() {
+    world.cluster();
+    upgrade(world);
+    Stream.of("n1", "n2", "n3").forEach(id -> world.node(id, NodeState.NODE_STATE_READY));
+    world.change(
+        ChangeSets.create(Kinds.NETWORK, Network.newBuilder().setId("net").build()).toBuilder());
+    world.service("web");
+    world.change(task(1, "n1").toBuilder());
+    world.change(task(2, "n2").toBuilder());
+    n1 = open("n1");
+    n2 = open("n2");
+    n3 = open("n3");
+  }
+
+  private static Change task(int slot, String node) {
+    var task =
+        Task.newBuilder()
+            .setId("t" + slot)
+            .setSlot(slot)
+            .setServiceId("web")
+            .setSpecVersion(1)
+            .setNodeId(node);
+    task.setDesiredState(TaskState.TASK_STATE_RUNNING)
+        .getStatusBuilder()
+        .setState(TaskState.TASK_STATE_RUNNING);
+    task.addAttachmentsBuilder()
+        .setNetworkId("net")
+        .addAddresses("10.1.%d.%d/16".formatted(slot / 256, slot % 256));
+    return ChangeSets.create(task.build());
+  }
+
+  private static void upgrade(DispatchWorld world) {
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+  }
+
+  private long open(String node) {
+    return world.open(node, hello(node));
+  }
+
+  private static AgentHello.Builder hello(String node) {
+    var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
+    hello
+        .getDescriptionBuilder()
+        .setDataPathAddr("192.168.0." + node.substring(1))
+        .addCapabilitiesBuilder()
+        .setName(Networks.OVERLAY_CAPABILITY)
+        .setAvailable(true);
+    return hello;
+  }
+
+  private List<NetworkUpdate> updates(long session) {
+    return world.sentTo(session).stream()
+        .filter(DispatcherMessage::hasNetworks)
+        .map(DispatcherMessage::getNetworks)
+        .toList();
+  }
+
+  private List<NetworkEndpoint> endpoints(long session) {
+    return updates(session).stream()
+        .flatMap(update -> update.getNetworksList().stream())
+        .flatMap(delta -> delta.getEndpointsList().stream())
+        .toList();
+  }
+
+  private void apply(long session, int behind) {
+    var sequence = updates(session).getLast().getSequence() - behind;
+    world.receive(
+        session,
+        AgentMessage.newBuilder()
+            .setNetworksApplied(NetworksApplied.newBuilder().setSequence(sequence)));
+  }
+
+  @Test
+  void anAddressBelongsToTheLiveNodeThatHadItFirst() {
+    world.pass(Duration.ofSeconds(1), n1, n2, n3);
+    claim("n3", "192.168.0.3", "k3");
+    var other = claim("n2", "192.168.0.3", "k2");
+    assertThat(nodesWithKeys()).containsExactly("n3");
+    world.pass(Duration.ofMinutes(1), n1, other);
+    assertThat(nodesWithKeys()).containsExactly("n2");
+    claim("n3", "192.168.0.3", "k4");
+    assertThat(nodesWithKeys()).containsExactly("n3");
+  }
+
+  @Test
+  void aNodeCannotReportTheKeyOfAnother() {
+    claim("n3", "192.168.0.3", "k3");
+    claim("n2", "192.168.0.2", "k3");
+    assertThat(nodesWithKeys()).containsExactly("n3");
+  }
+
+  private long claim(String node, String address, String key) {
+    var hello = hello(node);
+    hello
+        .getDescriptionBuilder()
+        .setDataPathAddr(address)
+        .setWireguardKey(ByteString.copyFromUtf8(key.repeat(16)));
+    return world.open(node, hello);
+  }
+
+  private Set<String> nodesWithKeys() {
+    var keys = new HashMap<String, ByteString>();
+    updates(n1).stream()
+        .flatMap(update -> update.getPeersList().stream())
+        .forEach(peer -> keys.put(peer.getNodeId(), peer.getWireguardKey()));
+    keys.values().removeIf(ByteString::isEmpty);
+    return keys.keySet();
+  }
+
+  @Test
+  void aNodeGetsANetworkBeforeItsFirstTaskThereAndLosesItAfterItsLast() {
+    assertThat(endpoints(n3)).isEmpty();
+    world.forgetSent();
+
+    world.change(task(3, "n3").toBuilder());
+    assertThat(world.sentTo(n3).getFirst().hasNetworks()).isTrue();
+    assertThat(endpoints(n3)).extracting(NetworkEndpoint::getId).containsExactly("t1", "t2", "t3");
+    assertThat(endpoints(n1)).extracting(each -> each.getNames(0)).containsExactly("web.3.t3");
+
+    world.remove(Kinds.TASK, "t3");
+    assertThat(updates(n3).getLast().getRemovedNetworksList()).containsExactly("net");
+    assertThat(updates(n1).getLast().getNetworks(0).getRemovedEndpointsList())
+        .containsExactly("t3");
+  }
+
+  @Test
+  void aReplicaIsSignalledOnlyAfterAllNodesOfItsNetworkHaveTakenItOut() {
+    world.desire("t1", TaskState.TASK_STATE_SHUTDOWN);
+    assertThat(endpoints(n2).getLast().getReady()).isFalse();
+    apply(n1, 0);
+    apply(n2, 1);
+    assertThat(world.drainedTo(n1)).isEmpty();
+    apply(n2, 0);
+    assertThat(world.drainedTo(n1)).containsExactly("t1");
+  }
+
+  @Test
+  void aNewLeaderWaitsForNodesThatHaveYetToConnect() {
+    world.desire("t1", TaskState.TASK_STATE_SHUTDOWN);
+    world.newLeader();
+    var own = open("n1");
+    apply(own, 0);
+    assertThat(world.drainedTo(own)).isEmpty();
+    apply(open("n2"), 0);
+    assertThat(world.drainedTo(own)).containsExactly("t1");
+  }
+
+  @Test
+  void theTasksOfANodeThatIsDownAreNotReady() {
+    world.forgetSent();
+    world.pass(Duration.ofMinutes(1), n1, n3);
+    assertThat(endpoints(n1))
+        .extracting(each -> each.getId() + " " + each.getReady())
+        .containsExactly("t2 false");
+  }
+
+  @Test
+  void aDataPathAddressCountsOnceAllManagersKnowIt() {
+    var old = new DispatchWorld();
+    old.cluster();
+    old.node("n1", NodeState.NODE_STATE_READY);
+    var session = old.open("n1", hello("n1"));
+    old.forgetSent();
+    assertThat(old.nodeOf("n1").getDescription().getDataPathAddr()).isEmpty();
+
+    upgrade(old);
+    assertThat(old.sentTo(session))
+        .flatExtracting(message -> message.getNetworks().getPeersList())
+        .extracting(NetworkPeer::getAddr)
+        .containsExactly("192.168.0.1");
+  }
+
+  @Test
+  void aLargeNetworkComesInParts() {
+    for (var from = 3; from < 60_003; from += 5_000) {
+      world.store.commit(
+          ChangeSets.of(
+              world.now,
+              IntStream.range(from, from + 5_000).mapToObj(slot -> task(slot, "n2")).toList()));
+    }
+    world.newLeader();
+    var session = open("n1");
+
+    assertThat(endpoints(session)).hasSize(60_002);
+    var parts = updates(session);
+    assertThat(parts.subList(0, parts.size() - 1)).isNotEmpty().allMatch(NetworkUpdate::getMore);
+    assertThat(parts.getLast().getSequence()).isOne();
+  }
+}

@@ -1,0 +1,54 @@
+package dev.skein.node.certificate;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.model.UserText;
+import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.process.SystemClock;
+import dev.skein.state.seal.SealException;
+import dev.skein.state.seal.UnlockKey;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+
+/// What the API asks of a manager's lock.
+public final class Autolock {
+  private static final long SEAL_NANOS = Duration.ofSeconds(20).toNanos();
+  private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(20).toNanos();
+
+  private Autolock() {}
+
+  /// @throws ApiException 400 for a malformed key and 401 for a wrong one, as in Docker
+  public static void unlock(IdentityStore store, String key) throws IOException {
+    try {
+      store.unlock(new UnlockKey(UserText.pasted(key)));
+    } catch (IllegalArgumentException e) {
+      throw new ApiException(400, String.valueOf(e.getMessage()));
+    } catch (SealException e) {
+      throw new ApiException(
+          401, "invalid key: a manager that was down during a rotation needs the key from before");
+    }
+  }
+
+  /// See [dev.skein.api.backend.LocalNode#awaitUnlockKey].
+  public static void await(IdentityStore store, String key) {
+    var giveUpAt = SystemClock.NANOS.getAsLong() + SEAL_NANOS;
+    while (!Objects.equals(store.unlockKey(), UnlockKey.of(key))) {
+      if (Thread.currentThread().isInterrupted()) {
+        throw notFollowed("the wait for this manager was interrupted");
+      }
+      if (SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+        throw notFollowed("this manager has not followed yet");
+      }
+      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+    }
+  }
+
+  private static ApiException notFollowed(String reason) {
+    return new ApiException(
+        504,
+        "the swarm was updated, but "
+            + reason
+            + ": keep the former unlock key, and get the new one by \"skein swarm unlock-key\"");
+  }
+}

@@ -1,0 +1,39 @@
+package dev.skein.node.directory;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/// Keeps a second daemon out of the directory. The kernel releases the lock when the process ends.
+public final class DaemonLock implements AutoCloseable {
+
+  private final FileChannel channel;
+
+  private DaemonLock(FileChannel channel) {
+    this.channel = channel;
+  }
+
+  /// @throws IOException if another daemon holds the lock
+  public static DaemonLock take(Path file) throws IOException {
+    var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    try {
+      if (channel.tryLock() != null) {
+        return new DaemonLock(channel);
+      }
+    } catch (OverlappingFileLockException e) {
+      // Another daemon in this process, as in a test.
+    }
+    channel.close();
+    throw new IOException(
+        "another daemon uses "
+            + file.getParent()
+            + "; stop it, or give this one another --data-root");
+  }
+
+  @Override
+  public void close() throws IOException {
+    channel.close();
+  }
+}

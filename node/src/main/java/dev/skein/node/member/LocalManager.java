@@ -1,0 +1,284 @@
+package dev.skein.node.member;
+
+import dev.skein.manager.ManagerNode;
+import dev.skein.manager.duty.ManagerConfig;
+import dev.skein.node.address.NodeAddresses;
+import dev.skein.node.certificate.CertificateRenewer;
+import dev.skein.node.directory.CurrentRecord;
+import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.identity.NodeTls;
+import dev.skein.node.identity.RootCheck;
+import dev.skein.node.process.OpenFiles;
+import dev.skein.node.process.SystemClock;
+import dev.skein.proto.v1.DataKey;
+import dev.skein.proto.v1.NodeReport;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ReportRequest;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.SnapshotCodec;
+import dev.skein.state.ratis.RaftConfig;
+import dev.skein.state.ratis.RaftMember;
+import dev.skein.state.ratis.RaftTiming;
+import dev.skein.state.ratis.RaftTls;
+import dev.skein.state.ratis.SeededGroup;
+import dev.skein.state.ratis.StoredState;
+import dev.skein.state.seal.KeyFile;
+import dev.skein.state.seal.Keyring;
+import dev.skein.state.seal.Sealer;
+import dev.skein.state.seal.WrappingKey;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/// Starts and stops the manager on this node: the first of a cluster, an additional one, or one
+/// that ran here before.
+///
+/// Only [NodeLifecycle]'s thread calls methods other than the accessors.
+public final class LocalManager {
+
+  private static final long REMOVAL_NANOS = Duration.ofSeconds(10).toNanos();
+  private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(20).toNanos();
+
+  private final DaemonFiles files;
+  private final CurrentRecord record;
+  private final NodeTls tls;
+  private final CertificateRenewer renewer;
+  private final ManagerGroup group;
+  private final SwitchedChannel control;
+  private final Member.Owner owner;
+  private final SecureRandom random;
+  private volatile @Nullable ManagerNode running;
+  private volatile boolean removed;
+
+  /// @param control connected to the manager while it serves
+  LocalManager(
+      DaemonFiles files,
+      CurrentRecord record,
+      NodeTls tls,
+      CertificateRenewer renewer,
+      ManagerGroup group,
+      SwitchedChannel control,
+      Member.Owner owner,
+      SecureRandom random) {
+    this.files = files;
+    this.record = record;
+    this.tls = tls;
+    this.renewer = renewer;
+    this.group = group;
+    this.control = control;
+    this.owner = owner;
+    this.random = random;
+  }
+
+  public static String newRaftId(SecureRandom random) {
+    return "m-" + new IdSource(random).next();
+  }
+
+  /// Null while none runs.
+  public @Nullable ManagerNode running() {
+    return running;
+  }
+
+  /// Whether the manager belongs to the group. It starts before the group adds it.
+  boolean serves() {
+    return running != null && record.get().getRole() == NodeRole.NODE_ROLE_MANAGER;
+  }
+
+  /// Whether the data keys are on disk. They are deleted after the state.
+  boolean hasKeys() {
+    return Files.exists(files.keys());
+  }
+
+  /// Whether the group has removed the running manager.
+  boolean isRemoved() {
+    return removed;
+  }
+
+  /// Waits until the group has removed this manager, for some seconds at most. A leader that leaves
+  /// only hands over: its successor may need this manager's vote to remove it.
+  void awaitRemoval() {
+    var giveUpAt = SystemClock.NANOS.getAsLong() + REMOVAL_NANOS;
+    while (!removed && SystemClock.NANOS.getAsLong() - giveUpAt < 0) {
+      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+    }
+  }
+
+  /// This manager as a member of the Raft group.
+  public RaftMember raftMember() {
+    var addresses = NodeAddresses.of(record.get());
+    return new RaftMember(
+        record.get().getRaftId(), addresses.advertiseHost(), addresses.raftPort());
+  }
+
+  /// Starts the first manager of a new cluster.
+  public void startFirst() throws IOException {
+    run(saved(Keyring.generate(random)), List.of(raftMember()));
+  }
+
+  /// Starts the only manager of a restored cluster.
+  public void startFrom(ClusterState state) throws IOException {
+    var keyring = saved(Keyring.generate(random));
+    SeededGroup.create(
+        raftConfig(List.of()),
+        new Sealer(keyring, random),
+        state.index(),
+        out -> SnapshotCodec.write(state, out));
+    run(keyring, List.of());
+  }
+
+  /// Restarts the manager that ran here before.
+  ///
+  /// @throws IOException if its state is damaged or incomplete, or a port is taken
+  public void startAgain() throws IOException {
+    if (record.get().getRole() == NodeRole.NODE_ROLE_MANAGER) {
+      StoredState.requireState(files.raft());
+      if (tls.identity().subject().role() != NodeRole.NODE_ROLE_MANAGER) {
+        // The certificate is an old copy, or a demotion was interrupted: the leader knows.
+        renewer.renewNow();
+      }
+    }
+    if (!files.identityStore().hasWrappingKey()) {
+      throw new IOException(
+          files.wrappingKey() + " is missing: without it " + files.keys() + " can't be opened");
+    }
+    run(KeyFile.load(files.keys(), wrappingKey(), random), List.of());
+  }
+
+  /// Starts a new manager unless one runs, and has the Raft group add it.
+  void join() throws IOException {
+    if (running == null) {
+      var problem = NodeAddresses.of(record.get()).problem();
+      if (!problem.isEmpty()) {
+        group.report(problem);
+        throw new IOException("cannot become a manager: " + problem);
+      }
+      startNew();
+    }
+    // Keep it running even if this fails: the group may count on it already.
+    group.enter();
+    record.change(changed -> changed.setRole(NodeRole.NODE_ROLE_MANAGER));
+    serve();
+  }
+
+  /// A retry keeps the first attempt's id: with a new one the group could count the manager twice.
+  private void startNew() throws IOException {
+    var id = record.get().getRaftId();
+    if (id.isEmpty()) {
+      id = newRaftId(random);
+      files.forgetRaft();
+    }
+    var welcome = group.prepare(id);
+    var keys = new TreeMap<Integer, byte[]>();
+    for (DataKey key : welcome.getDataKeysList()) {
+      keys.put(key.getId(), key.getKey().toByteArray());
+    }
+    var keyring = saved(Keyring.of(welcome.getActiveDataKey(), keys));
+    var raftId = id;
+    record.change(changed -> changed.setRaftId(raftId).setRestoreIndex(welcome.getRestoreIndex()));
+    run(keyring, List.of());
+  }
+
+  private Keyring saved(Keyring keyring) throws IOException {
+    KeyFile.save(files.keys(), keyring, wrappingKey(), random);
+    return keyring;
+  }
+
+  private WrappingKey wrappingKey() throws IOException {
+    return files.identityStore().wrappingKey();
+  }
+
+  private void run(Keyring keyring, List<RaftMember> bootstrap) throws IOException {
+    renewer.bridge();
+    var addresses = NodeAddresses.of(record.get());
+    var raft = raftConfig(bootstrap);
+    var started =
+        new ManagerNode(
+            new ManagerConfig(
+                record.get().getNodeId(),
+                addresses.listenRpc(),
+                OpenFiles.here().rpcConnections(),
+                raft,
+                tls.serverCredentials(),
+                new RootCheck(tls),
+                tls.channelCredentials(),
+                owner.audit(),
+                SystemClock.WALL,
+                SystemClock.STEADY,
+                SystemClock.NANOS,
+                random),
+            keyring,
+            new Events());
+    started.start();
+    running = started;
+    removed = false;
+    serve();
+  }
+
+  /// A restored swarm is another Raft group. Otherwise surviving managers could overwrite the log
+  /// of a new one at a former address.
+  private RaftConfig raftConfig(List<RaftMember> bootstrap) {
+    var restored = record.get().getRestoreIndex();
+    return new RaftConfig(
+        record.get().getClusterId() + (restored == 0 ? "" : "@" + restored),
+        raftMember(),
+        NodeAddresses.of(record.get()).listenHost(),
+        files.raft(),
+        bootstrap,
+        RaftTiming.DEFAULT,
+        new RaftTls(tls.keyManager(), tls.managersOnly()),
+        RaftConfig.SNAPSHOT_ENTRIES);
+  }
+
+  private void serve() {
+    var started = running;
+    if (started != null && serves()) {
+      control.connect(started.leader());
+    }
+  }
+
+  /// Stops the manager; it can be started again.
+  void stop() {
+    var stopped = running;
+    control.connect(null);
+    running = null;
+    if (stopped != null) {
+      stopped.close();
+    }
+  }
+
+  /// Stops the manager and deletes its state: this node becomes a worker. A state from before a
+  /// restore is set aside first.
+  void retire() throws IOException {
+    stop();
+    if (group.isSuperseded()) {
+      SurvivingNodes.setAside(files, random);
+    }
+    // Record first: a manager without its state would not start again.
+    record.change(changed -> changed.clearRaftId().setRole(NodeRole.NODE_ROLE_WORKER));
+    files.forgetRaft();
+  }
+
+  private final class Events implements ManagerNode.Owner {
+    @Override
+    public NodeReport report(ReportRequest request) {
+      return owner.doctor().report(request);
+    }
+
+    @Override
+    public void removed() {
+      removed = true;
+      owner.roleMayHaveChanged();
+    }
+
+    @Override
+    public void failed(Throwable cause) {
+      owner.failed(cause);
+    }
+  }
+}

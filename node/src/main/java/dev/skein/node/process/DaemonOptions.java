@@ -1,0 +1,36 @@
+package dev.skein.node.process;
+
+import dev.skein.api.http.ApiConfig;
+import dev.skein.proto.v1.GenericResource;
+import dev.skein.worker.runtime.DockerSocket;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The daemon's command-line options.
+///
+/// @param socket the control socket
+/// @param apiTls serves the API over TLS as well; null for the socket only
+/// @param metrics serves metrics and health checks over TCP as well; null for the socket only
+/// @param dataRoot directory of all state
+/// @param hostname the node's name in the swarm
+/// @param labels engine labels, for placement
+/// @param genericResources resources besides CPU and memory, for reservations
+/// @param dockerSocket when containers get the daemon's socket in place of Docker's
+/// @param remoteUpgrade whether managers may replace this node's program
+/// @param forceNewCluster whether a manager with a damaged log goes on alone with the intact part
+/// @param programs directories to search for tasks' programs, after the system's
+public record DaemonOptions(
+    Path socket,
+    ApiConfig.@Nullable Tls apiTls,
+    @Nullable InetSocketAddress metrics,
+    Path dataRoot,
+    String hostname,
+    Map<String, String> labels,
+    List<GenericResource> genericResources,
+    DockerSocket.Mode dockerSocket,
+    boolean remoteUpgrade,
+    boolean forceNewCluster,
+    List<Path> programs) {}

@@ -1,0 +1,354 @@
+package dev.skein.node.swarm;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.manager.Bootstrap;
+import dev.skein.manager.ManagerNode;
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.duty.backup.RestoredState;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.rpc.auth.NodeSubject;
+import dev.skein.model.Defaults;
+import dev.skein.model.Roots;
+import dev.skein.model.Times;
+import dev.skein.node.address.DataPath;
+import dev.skein.node.address.NodeAddresses;
+import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.identity.Identity;
+import dev.skein.node.member.LocalManager;
+import dev.skein.node.member.LocalWorkers;
+import dev.skein.node.member.Member;
+import dev.skein.node.member.SurvivingNodes;
+import dev.skein.node.process.SystemClock;
+import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.ManagerStatus;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeRecord;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeSpec;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStatus;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
+import dev.skein.state.IdSource;
+import dev.skein.state.StoreException;
+import dev.skein.state.ratis.StoredState;
+import dev.skein.state.seal.UnlockKey;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
+
+/// `swarm init` and `restore`: makes this node the first manager of a new swarm, or the only one of
+/// an old swarm.
+public final class SwarmFounder {
+
+  private static final String NOT_A_MANAGER =
+      "This node was no swarm manager; only a manager that has the swarm's state can start a new"
+          + " cluster from it.";
+
+  private static final int FIRST_LEADER_SECONDS = 20;
+  private static final long ELECTION_LOOK_MS = 20;
+
+  private final DaemonFiles files;
+  private final LocalWorkers workers;
+  private final BiFunction<NodeRecord, Identity, Member> members;
+  private final SecureRandom random;
+
+  /// @param members creates a member without starting it
+  public SwarmFounder(
+      DaemonFiles files,
+      LocalWorkers workers,
+      BiFunction<NodeRecord, Identity, Member> members,
+      SecureRandom random) {
+    this.files = files;
+    this.workers = workers;
+    this.members = members;
+    this.random = random;
+  }
+
+  /// Founds a swarm with this node as its first manager.
+  ///
+  /// @return the member, not yet started
+  /// @throws ApiException if the request is invalid
+  public Member found(InitRequest request) throws Exception {
+    requireValid(request);
+    var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
+    var dataAddress = DataPath.address(request.getDataPathAddr());
+    var settings = DataPath.of(request);
+    requireUsable(addresses);
+    var now = SystemClock.WALL.instant();
+    var root = RootAuthority.create(now, random);
+    if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
+      settings.setUnlockKey(UnlockKey.generate(random).text());
+    }
+    var cluster =
+        settings
+            .setId(new IdSource(random).next())
+            .setSpec(request.getSpec())
+            .setRootCa(root)
+            .build();
+    var identity = firstIdentity(cluster, now);
+    var record = firstRecord(cluster, identity, addresses, dataAddress);
+    return establish(
+        record,
+        identity,
+        founded -> {
+          founded.manager().startFirst();
+          var node = self(record, identity, request.getAvailability());
+          commitFirst(founded, Bootstrap.create(cluster, root, node, now, random));
+        });
+  }
+
+  /// Makes this node the only manager of a backup's swarm.
+  ///
+  /// @return the member, not yet started
+  /// @throws ApiException if the request is invalid, or a manager of that swarm still runs
+  public Member restore(RestoreRequest request, Backup backup) throws Exception {
+    var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
+    var dataAddress = DataPath.address(request.getDataPathAddr());
+    requireUsable(addresses);
+    var now = SystemClock.WALL.instant();
+    var cluster = RestoredState.cluster(backup, request, now, random);
+    var identity = firstIdentity(cluster, now);
+    if (!request.getDropNodes()) {
+      SurvivingNodes.requireNoManager(backup.info().getManagersList(), identity);
+    }
+    var record = firstRecord(cluster, identity, addresses, dataAddress);
+    var state =
+        RestoredState.of(
+            backup, request, cluster, self(record, identity, request.getAvailability()));
+    return establish(
+        record,
+        identity,
+        restored -> {
+          restored.manager().startFrom(state);
+          var _ = awaitLeader(restored);
+        });
+  }
+
+  private Identity firstIdentity(Cluster cluster, Instant now) {
+    var keys = CertificateRequest.newKeyPair();
+    var certificate =
+        RootAuthority.of(Roots.issuer(cluster), random)
+            .issue(
+                CertificateRequest.create(keys),
+                new NodeSubject(
+                    new IdSource(random).next(), NodeRole.NODE_ROLE_MANAGER, cluster.getId()),
+                now,
+                Defaults.nodeCertificateExpiry(cluster));
+    return Identity.parse(keys.getPrivate(), certificate, Roots.trusted(cluster))
+        .withUnlockKey(UnlockKey.of(cluster.getUnlockKey()));
+  }
+
+  private NodeRecord firstRecord(
+      Cluster cluster, Identity identity, NodeAddresses addresses, String dataAddress) {
+    return addresses.record().toBuilder()
+        .setDataPathAddr(dataAddress)
+        .setNodeId(identity.subject().nodeId())
+        .setClusterId(cluster.getId())
+        .setRole(NodeRole.NODE_ROLE_MANAGER)
+        .setRaftId(LocalManager.newRaftId(random))
+        .setRestoreIndex(cluster.getRestoration().getIndex())
+        .addManagers(addresses.rpc())
+        .build();
+  }
+
+  /// Starts a swarm's only manager with its first state.
+  private interface FirstStart {
+    void of(Member member) throws Exception;
+  }
+
+  /// All or nothing: after a crash, the next daemon deletes what an incomplete record has beside
+  /// it.
+  private Member establish(NodeRecord record, Identity identity, FirstStart start)
+      throws Exception {
+    var founded = members.apply(record, identity);
+    try {
+      files.forget();
+      files.writeRecord(record.toBuilder().setIncomplete(true).build());
+      files.identityStore().save(identity);
+      start.of(founded);
+      files.writeRecord(record);
+    } catch (Exception e) {
+      founded.close();
+      files.forget();
+      throw e;
+    }
+    return founded;
+  }
+
+  private static void requireUsable(NodeAddresses addresses) {
+    var problem = addresses.problem();
+    if (!problem.isEmpty()) {
+      throw new ApiException(400, problem);
+    }
+  }
+
+  private Node self(NodeRecord record, Identity identity, NodeAvailability availability) {
+    var addresses = NodeAddresses.of(record);
+    return Node.newBuilder()
+        .setId(record.getNodeId())
+        .setRole(NodeRole.NODE_ROLE_MANAGER)
+        .setSpec(
+            NodeSpec.newBuilder()
+                .setRole(NodeRole.NODE_ROLE_MANAGER)
+                .setAvailability(
+                    availability == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED
+                        ? NodeAvailability.NODE_AVAILABILITY_ACTIVE
+                        : availability))
+        .setDescription(workers.description())
+        .setStatus(
+            NodeStatus.newBuilder()
+                .setState(NodeState.NODE_STATE_UNKNOWN)
+                .setAddr(record.getAdvertiseHost())
+                .setSince(Times.timestamp(SystemClock.WALL.instant())))
+        .setManagerStatus(
+            ManagerStatus.newBuilder()
+                .setAddr(addresses.rpc())
+                .setRaftAddr(addresses.raft())
+                .setRaftId(record.getRaftId()))
+        .setCertificateExpiresAt(Times.timestamp(identity.certificate().getNotAfter().toInstant()))
+        .build();
+  }
+
+  /// Commits a new cluster's first change. A pause of the machine can cost the manager its office
+  /// meanwhile; it is soon elected again.
+  private static void commitFirst(Member founded, ChangeSet first) throws Exception {
+    var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(FIRST_LEADER_SECONDS);
+    while (true) {
+      var store = awaitLeader(founded).store();
+      if (store.state().cluster() != null) {
+        return; // An earlier attempt took effect after all.
+      }
+      try {
+        store.propose(first).get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS);
+        return;
+      } catch (ExecutionException e) {
+        // A conflict, too, means that an earlier attempt took effect.
+        var hopeless =
+            !(e.getCause() instanceof StoreException)
+                || e.getCause() instanceof StoreException.TooLargeException;
+        if (hopeless || SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private static ManagerNode awaitLeader(Member founded) throws Exception {
+    var manager = founded.manager().running();
+    if (manager == null) {
+      throw new IllegalStateException("the manager was not started");
+    }
+    var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(FIRST_LEADER_SECONDS);
+    while (true) {
+      try {
+        manager.store().read().get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS);
+        return manager;
+      } catch (ExecutionException e) {
+        // No leader is elected yet.
+        if (SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+          throw e;
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(ELECTION_LOOK_MS));
+      }
+    }
+  }
+
+  /// A recovered cluster keeps its networks.
+  private static void requireUnchanged(InitRequest request) {
+    if (request.getDefaultAddrPoolCount() > 0
+        || (request.getSubnetSize() != 0 && request.getSubnetSize() != Defaults.SUBNET_SIZE)
+        || request.getDataPathPort() != 0) {
+      throw new ApiException(
+          400,
+          "DefaultAddrPool, SubnetSize and DataPathPort are those of the swarm that goes on: leave"
+              + " them out");
+    }
+    requireValid(request);
+  }
+
+  private static void requireValid(InitRequest request) {
+    try {
+      Admission.requireValid(request.getSpec());
+    } catch (Rejection e) {
+      throw new ApiException(400, String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// Recovers from a lost quorum: this manager becomes the only one and keeps its state. The others
+  /// must not come back with their old state.
+  ///
+  /// @param stop stops the running node; called once the request and the node's record are checked
+  /// @return the member, not yet started
+  public Member foundAgain(InitRequest request, Runnable stop) throws Exception {
+    var record = files.readRecord().orElseThrow(() -> new ApiException(503, NOT_A_MANAGER));
+    if (record.getRaftId().isEmpty()) {
+      throw new ApiException(503, NOT_A_MANAGER);
+    }
+    var identity =
+        files
+            .identityStore()
+            .load()
+            .orElseThrow(() -> new IOException(files.identity() + " is missing"));
+    var addresses =
+        NodeAddresses.of(record).changed(request.getListenAddr(), request.getAdvertiseAddr());
+    requireUnchanged(request);
+    var dataAddress = DataPath.address(request.getDataPathAddr());
+    if (request.getSpec().getEncryptionConfig().getAutoLockManagers()
+        && identity.unlockKey() == null) {
+      throw new ApiException(400, "turn autolock on afterwards: skein swarm update --autolock");
+    }
+    stop.run();
+    requireUsable(addresses);
+    var changed =
+        record.toBuilder()
+            .mergeFrom(addresses.record())
+            .setDataPathAddr(dataAddress.isEmpty() ? record.getDataPathAddr() : dataAddress)
+            .setRole(NodeRole.NODE_ROLE_MANAGER)
+            .clearManagers()
+            .addManagers(addresses.rpc())
+            .build();
+    var alone = members.apply(changed, identity);
+    try {
+      StoredState.forceNewCluster(files.raft(), alone.manager().raftMember());
+      alone.manager().startAgain();
+      var manager = awaitLeader(alone);
+      var state = manager.store().state();
+      var before = state.node(changed.getNodeId());
+      var survivor = self(changed, identity, request.getAvailability());
+      if (before != null) {
+        survivor =
+            survivor.toBuilder()
+                .setSpec(
+                    before.getSpec().toBuilder()
+                        .setRole(NodeRole.NODE_ROLE_MANAGER)
+                        .setAvailability(
+                            request.getAvailability()
+                                    == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED
+                                ? before.getSpec().getAvailability()
+                                : request.getAvailability()))
+                .setCreatedAt(before.getCreatedAt())
+                .build();
+      }
+      manager
+          .store()
+          .propose(
+              Bootstrap.aloneAgain(state, request.getSpec(), survivor, SystemClock.WALL.instant()))
+          .get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS);
+      files.writeRecord(changed);
+    } catch (Exception e) {
+      alone.close();
+      throw e;
+    }
+    return alone;
+  }
+}

@@ -1,0 +1,197 @@
+package dev.skein.node.swarm;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.manager.member.ca.JoinToken;
+import dev.skein.model.Defaults;
+import dev.skein.model.UserText;
+import dev.skein.node.address.DataPath;
+import dev.skein.node.address.NodeAddresses;
+import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.identity.Enrolment;
+import dev.skein.node.identity.Identity;
+import dev.skein.node.member.Member;
+import dev.skein.node.process.SystemClock;
+import dev.skein.proto.v1.IssueCertificateRequest;
+import dev.skein.proto.v1.JoinRequest;
+import dev.skein.proto.v1.NodeRecord;
+import dev.skein.proto.v1.NodeRole;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.security.KeyPair;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/// `swarm join`: obtains this node's first certificate and, for a manager, joins the Raft group.
+public final class SwarmJoiner {
+
+  /// How long a joining manager waits for admission, as in Docker.
+  private static final int JOIN_SECONDS = 20;
+
+  /// How long to retry unreachable managers. A manager rejects connections for some seconds when
+  /// many nodes join from one address at once.
+  private static final int ENROL_SECONDS = 8;
+
+  private static final long RETRY_MS = 500;
+
+  private final DaemonFiles files;
+  private final String hostname;
+  private final KeyPair keys;
+  private final BiFunction<NodeRecord, Identity, Member> members;
+
+  /// The result of a join.
+  ///
+  /// @param late why the node is not a manager yet, though it may still become one; else empty
+  public record Joined(Member member, String late) {}
+
+  /// @param keys identify the node to the managers: a retry with the same keys is the same node
+  /// @param members creates a member without starting it
+  public SwarmJoiner(
+      DaemonFiles files,
+      String hostname,
+      KeyPair keys,
+      BiFunction<NodeRecord, Identity, Member> members) {
+    this.files = files;
+    this.hostname = hostname;
+    this.keys = keys;
+    this.members = members;
+  }
+
+  /// Joins a swarm.
+  ///
+  /// @return the member, not yet started
+  /// @throws ApiException if the request is invalid, no manager answers, or one refuses
+  public Joined join(JoinRequest request) throws Exception {
+    JoinToken token;
+    try {
+      token = JoinToken.parse(UserText.pasted(request.getJoinToken()));
+    } catch (IllegalArgumentException e) {
+      throw new ApiException(500, "invalid join token");
+    }
+    if (request.getRemoteAddrsList().isEmpty()) {
+      throw new ApiException(400, "at least 1 RemoteAddr is required to join");
+    }
+    var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
+    var dataAddress = DataPath.address(request.getDataPathAddr());
+    var problem = addresses.problem();
+    if (!problem.isEmpty() && !addresses.isLocal()) {
+      throw new ApiException(400, problem);
+    }
+    var asked =
+        IssueCertificateRequest.newBuilder()
+            .setAvailability(request.getAvailability())
+            .setHostname(hostname)
+            .setAddr(addresses.advertiseHost())
+            .setEphemeral(request.getEphemeral())
+            .setManagerProblem(problem);
+    if (request.hasEphemeralAfter()) {
+      asked.setEphemeralAfter(request.getEphemeralAfter());
+    }
+    var remotes = request.getRemoteAddrsList().stream().map(NodeAddresses::withPort).toList();
+    var identity = enrolSoon(remotes, token, asked.build());
+    var subject = identity.subject();
+    var record =
+        addresses.record().toBuilder()
+            .setDataPathAddr(dataAddress)
+            .setNodeId(subject.nodeId())
+            .setClusterId(subject.clusterId())
+            .setRole(NodeRole.NODE_ROLE_WORKER)
+            .addAllManagers(remotes)
+            .build();
+    var joined = members.apply(record, identity);
+    try {
+      files.forget();
+      files.identityStore().save(identity);
+      files.writeRecord(record);
+      followSoon(joined);
+    } catch (LateException e) {
+      return new Joined(joined, String.valueOf(e.getMessage()));
+    } catch (Exception e) {
+      joined.withdraw();
+      joined.close();
+      files.forget();
+      throw e;
+    }
+    return new Joined(joined, "");
+  }
+
+  /// Retries while the managers are busy or electing a leader.
+  private static void followSoon(Member joined) throws IOException {
+    var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(JOIN_SECONDS);
+    while (true) {
+      try {
+        joined.follow();
+        return;
+      } catch (IOException e) {
+        if (!(e.getCause() instanceof StatusRuntimeException refused) || !isTemporary(refused)) {
+          throw e;
+        }
+        if (SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+          throw new LateException(e);
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MS));
+      }
+    }
+  }
+
+  private static boolean isTemporary(StatusRuntimeException refused) {
+    return switch (refused.getStatus().getCode()) {
+      case UNAVAILABLE, DEADLINE_EXCEEDED, ABORTED -> true;
+      default -> false;
+    };
+  }
+
+  /// A step timed out but may still succeed.
+  private static final class LateException extends IOException {
+    LateException(IOException last) {
+      super(last.getMessage(), last);
+    }
+  }
+
+  private Identity enrolSoon(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
+    var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(ENROL_SECONDS);
+    while (true) {
+      try {
+        return enrol(remotes, token, asked);
+      } catch (ApiException e) {
+        if (e.httpStatus() != 503 || SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+          throw e;
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MS));
+      }
+    }
+  }
+
+  private Identity enrol(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
+    @Nullable ApiException last = null;
+    for (var remote : remotes) {
+      try {
+        return Enrolment.join(remote, token, keys, asked, SystemClock.WALL);
+      } catch (IllegalArgumentException e) {
+        last = new ApiException(400, String.valueOf(e.getMessage()));
+      } catch (StatusRuntimeException e) {
+        var status = e.getStatus();
+        last =
+            status.getCode() == Status.Code.UNAVAILABLE
+                    || status.getCode() == Status.Code.DEADLINE_EXCEEDED
+                ? new ApiException(
+                    503,
+                    "could not reach the manager at %s: %s%s"
+                        .formatted(remote, Enrolment.reason(e), portAdvice(remote)))
+                : new ApiException(400, String.valueOf(status.getDescription()));
+      }
+    }
+    throw requireNonNull(last);
+  }
+
+  private static String portAdvice(String remote) {
+    return remote.endsWith(":" + Defaults.RPC_PORT)
+        ? ""
+        : ". Managers listen on port " + Defaults.RPC_PORT + " by default";
+  }
+}

@@ -1,5 +1,0 @@
-/// Go templates, for `--format` and for tasks. The client loads this package: it uses no protobuf.
-@NullMarked
-package dev.skein.model.template;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,434 @@
+package dev.skein.worker.agent.effect;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.skein.host.process.Signal;
+import dev.skein.model.Defaults;
+import dev.skein.overlay.Attachment;
+import dev.skein.overlay.TaskNetwork;
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.worker.agent.task.TaskEffect;
+import dev.skein.worker.agent.task.TaskEvent;
+import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.secret.TaskFiles;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Does for tasks what their machines ask: everything here may block, runs on threads of the
+/// executor's, and answers with an event. Thread-safe; at most one operation of a task at a time,
+/// which is the machine's promise.
+public final class TaskRunner {
+
+  private static final Logger LOG = LoggerFactory.getLogger(TaskRunner.class);
+
+  /// Tasks that are ending at once. Each costs the processors something, and thousands that end at
+  /// the same moment would keep a leader from leading.
+  static final int STOPS_MAX = 16;
+
+  private final OperationLimiter preparations;
+  private final OperationLimiter starts;
+  private final OperationLimiter removals;
+  private final Semaphore stops = new Semaphore(STOPS_MAX, true);
+  private final Timeouts timeouts;
+  private final Function<String, @Nullable WorkerTask> tasks;
+  private final Map<String, TaskRuntime> runtimes;
+  private final TaskNetwork network;
+  private final String hostname;
+  private final Executor blocking;
+  private final Prober prober;
+  private final TaskFiles files;
+  private final BiConsumer<String, TaskEvent> events;
+  private final List<RunningTask> found = new ArrayList<>();
+  private final Map<String, Attachment> given = new ConcurrentHashMap<>();
+  private final Map<String, Future<WorkerTask>> fetches = new ConcurrentHashMap<>();
+  private volatile boolean closed;
+
+  /// How long one task may keep others waiting.
+  ///
+  /// @param operation until its preparation, start or removal counts as hanging
+  /// @param stop until its stop counts as slow; a slow stop only waits, so the next may begin
+  public record Timeouts(Duration operation, Duration stop) {
+    public static final Timeouts DEFAULT =
+        new Timeouts(Duration.ofSeconds(10), Duration.ofMillis(50));
+  }
+
+  /// What was found running: the task as far as the runtime's own notes tell, and its process.
+  public record Adopted(WorkerTask task, TaskEvent.Started started) {}
+
+  /// @param tasks the tasks as they are now, by id
+  /// @param runtimes by the name that a task template uses
+  /// @param events takes what happened to a task, on any thread
+  public TaskRunner(
+      Function<String, @Nullable WorkerTask> tasks,
+      Map<String, TaskRuntime> runtimes,
+      TaskNetwork network,
+      String hostname,
+      Executor blocking,
+      Prober prober,
+      TaskFiles files,
+      Timeouts timeouts,
+      BiConsumer<String, TaskEvent> events) {
+    this.tasks = tasks;
+    this.runtimes = Map.copyOf(runtimes);
+    this.network = network;
+    this.hostname = hostname;
+    this.blocking = blocking;
+    this.prober = prober;
+    this.files = files;
+    this.timeouts = timeouts;
+    preparations = new OperationLimiter(timeouts.operation);
+    starts = new OperationLimiter(timeouts.operation);
+    removals = new OperationLimiter(timeouts.operation);
+    this.events = events;
+  }
+
+  /// Does one thing for a task.
+  public void run(WorkerTask task, TaskEffect effect) {
+    blocking.execute(
+        () -> {
+          switch (effect) {
+            case PREPARE -> ifWanted(task, this::fetch);
+            case START ->
+                inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
+            case PROBE -> probe(task);
+            case STOP -> stop(task);
+            case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
+          }
+        });
+  }
+
+  private void inTurn(
+      OperationLimiter limiter,
+      WorkerTask task,
+      Runnable operation,
+      Function<String, TaskEvent> failed) {
+    try {
+      if (!limiter.run(operation)) {
+        events.accept(
+            task.id(),
+            failed.apply(
+                "this node's file systems do not answer: %d other tasks wait for them"
+                    .formatted(OperationLimiter.HANGING_MAX)));
+      }
+    } catch (InterruptedException e) {
+      // The agent is going away; the next one takes it up.
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /// Skips the operation if the task is no longer wanted.
+  private void ifWanted(WorkerTask task, Consumer<WorkerTask> operation) {
+    var now = tasks.apply(task.id());
+    if (closed) {
+      // The next agent takes it up.
+      LOG.debug("task {} is left to the next agent", task.id());
+    } else if (now != null && now.isUnwanted()) {
+      events.accept(task.id(), new TaskEvent.Skipped());
+    } else {
+      operation.accept(task);
+    }
+  }
+
+  /// Starts no further operation; those under way go on to their end.
+  public void close() {
+    closed = true;
+  }
+
+  /// The runtime of a task, or null when the node has none of that name.
+  public @Nullable TaskRuntime runtimeOf(WorkerTask task) {
+    return runtimes.get(Defaults.runtime(task.spec()));
+  }
+
+  private TaskRuntime runtime(WorkerTask task) throws RuntimeRejection {
+    var runtime = runtimeOf(task);
+    if (runtime == null) {
+      throw new RuntimeRejection(
+          "this node has no runtime \"%s\"; it has %s"
+              .formatted(Defaults.runtime(task.spec()), runtimes.keySet()));
+    }
+    return runtime;
+  }
+
+  /// Brings the task's image here, which keeps no other task waiting, then prepares the task.
+  private void fetch(WorkerTask task) {
+    var fetch =
+        new FutureTask<>(
+            () -> {
+              runtime(task)
+                  .fetch(
+                      task.id(),
+                      task.spec().getContainerSpec().getImage(),
+                      progress -> events.accept(task.id(), new TaskEvent.Preparing(progress)));
+              return task;
+            });
+    var _ = fetches.put(task.id(), fetch);
+    // It may have been withdrawn before this fetch was known.
+    stopUnwantedFetch(task.id());
+    fetch.run();
+    var _ = fetches.remove(task.id());
+    // What follows is not to be interrupted.
+    var _ = Thread.interrupted();
+    switch (fetch.state()) {
+      case CANCELLED -> events.accept(task.id(), new TaskEvent.Skipped());
+      case FAILED ->
+          events.accept(task.id(), new TaskEvent.PrepareFailed(reason(fetch.exceptionNow())));
+      case SUCCESS, RUNNING ->
+          inTurn(
+              preparations,
+              task,
+              () -> ifWanted(task, this::prepare),
+              TaskEvent.PrepareFailed::new);
+    }
+  }
+
+  /// Stops waiting for the image of a task that is not wanted any more.
+  public void stopUnwantedFetch(String taskId) {
+    var now = tasks.apply(taskId);
+    var fetch = fetches.get(taskId);
+    if (fetch != null && now != null && now.isUnwanted()) {
+      fetch.cancel(true);
+    }
+  }
+
+  private void prepare(WorkerTask task) {
+    try {
+      // The task that this one replaces may still have its host port, or the port that its image
+      // listens on.
+      var early = hasHostPort(task) || !isProcess(task) ? expected(task) : attach(task);
+      runtime(task).prepare(spec(task, early));
+      events.accept(task.id(), new TaskEvent.Prepared());
+    } catch (RuntimeRejection | IOException | RuntimeException e) {
+      detach(task.id());
+      events.accept(task.id(), new TaskEvent.PrepareFailed(reason(e)));
+    }
+  }
+
+  private void start(WorkerTask task) {
+    try {
+      var attached = attach(task);
+      var spec = files.provide(spec(task, attached));
+      var own = TaskSpecs.ownNetwork(attached);
+      var running = own == null ? runtime(task).start(spec) : runtime(task).start(spec, own);
+      events.accept(task.id(), TaskEvent.Started.of(running, attached.ports()));
+      watch(running);
+    } catch (RuntimeRejection | IOException | RuntimeException e) {
+      detach(task.id());
+      events.accept(task.id(), new TaskEvent.StartFailed(reason(e)));
+    }
+  }
+
+  private TaskSpec spec(WorkerTask task, Attachment attached) throws RuntimeRejection {
+    return TaskSpecs.of(
+        task,
+        TaskEnvironment.of(task, hostname, TaskSpecs.portVariables(task, attached)),
+        withPorts(task.assignment(), attached.ports()));
+  }
+
+  private Attachment attach(WorkerTask task) throws IOException {
+    var before = given.get(task.id());
+    if (before != null) {
+      return before;
+    }
+    var attached = network.attach(TaskSpecs.attachRequest(task));
+    given.put(task.id(), attached);
+    return attached;
+  }
+
+  private static boolean isProcess(WorkerTask task) {
+    return task.spec().getRuntime().equals(ProcessRuntime.NAME);
+  }
+
+  /// Takes the ports back of a task that runs no more, or never will.
+  public void detach(String taskId) {
+    given.remove(taskId);
+    network.detach(taskId);
+  }
+
+  private static boolean hasHostPort(WorkerTask task) {
+    return task.assignment().getPortsList().stream()
+        .anyMatch(port -> port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST);
+  }
+
+  /// What a task with ports of the node itself is going to get: those ports.
+  private static Attachment expected(WorkerTask task) {
+    var host =
+        task.assignment().getPortsList().stream()
+            .filter(port -> port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST)
+            .toList();
+    return new Attachment("", host);
+  }
+
+  /// The assignment as the runtime keeps it: with the ports that the task was given.
+  private static AssignedTask withPorts(AssignedTask assigned, List<PortConfig> given) {
+    var task = assigned.getTask();
+    var status = task.getStatus().toBuilder().clearPorts().addAllPorts(given);
+    return assigned.toBuilder().setTask(task.toBuilder().setStatus(status)).build();
+  }
+
+  private void watch(RunningTask running) {
+    // The stage only posts an event; nobody has to wait for it.
+    var _ = running.exit().thenAccept(exit -> ended(running.id(), exit));
+  }
+
+  private void ended(String taskId, Exit exit) {
+    detach(taskId);
+    events.accept(taskId, TaskEvent.Exited.of(exit));
+  }
+
+  private void probe(WorkerTask task) {
+    try {
+      events.accept(task.id(), prober.probe(task, runtime(task)));
+    } catch (RuntimeRejection e) {
+      events.accept(task.id(), new TaskEvent.Probed(false, reason(e)));
+    } catch (InterruptedException e) {
+      // The agent is going away; the next one probes anew.
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void stop(WorkerTask task) {
+    stops.acquireUninterruptibly();
+    var ended = new CompletableFuture<@Nullable Void>();
+    var _ =
+        ended
+            .completeOnTimeout(null, timeouts.stop.toMillis(), TimeUnit.MILLISECONDS)
+            .thenRun(stops::release);
+    try {
+      var runtime = runtime(task);
+      // The watcher reports this exit too; the first report counts.
+      var _ =
+          runtime
+              .stop(task.id(), signalFor(task), task.stopGrace())
+              .whenComplete(
+                  (exit, failure) -> {
+                    ended.complete(null);
+                    if (failure == null) {
+                      ended(task.id(), exit);
+                    } else {
+                      events.accept(
+                          task.id(), new TaskEvent.StopFailed(reason(unwrapped(failure))));
+                    }
+                  });
+    } catch (RuntimeRejection e) {
+      ended.complete(null);
+      events.accept(task.id(), new TaskEvent.StopFailed(reason(e)));
+    }
+  }
+
+  /// The signal that the service asks for; null leaves it to the runtime.
+  private static @Nullable Signal signalFor(WorkerTask task) {
+    try {
+      return task.spec().getContainerSpec().getStopSignal().isEmpty()
+          ? null
+          : TaskSpecs.stopSignal(task);
+    } catch (RuntimeRejection e) {
+      // It was refused before the task started; a task that runs all the same must still end.
+      LOG.warn("task {}: {}; SIGTERM is sent instead", task.id(), e.getMessage());
+      return Signal.TERM;
+    }
+  }
+
+  private void remove(WorkerTask task) {
+    try {
+      var runtime = runtimeOf(task);
+      if (runtime != null) {
+        runtime.remove(task.id());
+      }
+      detach(task.id());
+      events.accept(task.id(), new TaskEvent.Removed());
+    } catch (IOException e) {
+      events.accept(task.id(), new TaskEvent.RemoveFailed(reason(e)));
+    }
+  }
+
+  private static Throwable unwrapped(Throwable failure) {
+    var cause = failure.getCause();
+    return failure instanceof CompletionException && cause != null ? cause : failure;
+  }
+
+  private static String reason(Throwable failure) {
+    var message = failure.getMessage();
+    return message == null || message.isEmpty() ? failure.toString() : message;
+  }
+
+  /// Takes over what earlier agents left running or ended. Called once, before anything else.
+  public Map<String, Adopted> adopt() throws IOException {
+    var adopted = new LinkedHashMap<String, Adopted>();
+    for (var runtime : runtimes.values()) {
+      for (var running : runtime.adopt().values()) {
+        found.add(running);
+        var assigned = noted(runtime.name(), running);
+        var given = assigned.getTask().getStatus().getPortsList();
+        if (!running.exit().isDone()) {
+          network.adopt(running.id(), given);
+        }
+        adopted.put(
+            running.id(), new Adopted(task(assigned), TaskEvent.Started.of(running, given)));
+      }
+    }
+    files.retain(adopted.keySet());
+    return adopted;
+  }
+
+  /// Hears of the exits of what was adopted, once the core knows the tasks.
+  public void watchAdopted() {
+    found.forEach(this::watch);
+    found.clear();
+  }
+
+  private static AssignedTask noted(String runtime, RunningTask running) {
+    try {
+      var assigned = AssignedTask.parseFrom(running.spec().metadata().toBytes());
+      if (assigned.getTask().getId().equals(running.id())) {
+        return assigned;
+      }
+    } catch (InvalidProtocolBufferException e) {
+      LOG.warn(
+          "task {} (process {}) runs, but what was noted of it can't be read: {}. It is kept until"
+              + " the managers say what it is",
+          running.id(),
+          running.pid(),
+          e.getMessage());
+    }
+    var bare = AssignedTask.newBuilder().setTask(Task.newBuilder().setId(running.id()));
+    bare.getSpecBuilder().setRuntime(runtime);
+    return bare.build();
+  }
+
+  private static WorkerTask task(AssignedTask assigned) {
+    // It was ready, or it would not have been started.
+    var status =
+        TaskStatus.newBuilder(assigned.getTask().getStatus())
+            .setState(TaskState.TASK_STATE_READY)
+            .build();
+    return WorkerTask.idle(assigned, status, TaskState.TASK_STATE_RUNNING);
+  }
+}

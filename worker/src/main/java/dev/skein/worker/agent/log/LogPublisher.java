@@ -1,0 +1,70 @@
+package dev.skein.worker.agent.log;
+
+import dev.skein.proto.v1.LogSubscription;
+import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.runtime.TaskRuntime;
+import io.grpc.Channel;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Publishes the logs that managers subscribe to. Thread-safe.
+public final class LogPublisher implements AutoCloseable {
+
+  /// The most subscriptions at once; further ones only get a warning.
+  static final int SUBSCRIPTIONS_MAX = 256;
+
+  private final Function<String, @Nullable WorkerTask> tasks;
+  private final Function<WorkerTask, @Nullable TaskRuntime> runtimes;
+  private final ExecutorService blocking;
+  private final Map<String, LogPublication> open = new ConcurrentHashMap<>();
+
+  /// @param tasks the node's tasks by id
+  /// @param runtimes the runtime of a task
+  /// @param blocking runs blocking reads and sends
+  public LogPublisher(
+      Function<String, @Nullable WorkerTask> tasks,
+      Function<WorkerTask, @Nullable TaskRuntime> runtimes,
+      ExecutorService blocking) {
+    this.tasks = tasks;
+    this.runtimes = runtimes;
+    this.blocking = blocking;
+  }
+
+  /// Starts to publish.
+  ///
+  /// @param channel to the subscribing manager
+  public void subscribe(LogSubscription subscription, String nodeId, Channel channel) {
+    var id = subscription.getSubscriptionId();
+    var publication =
+        new LogPublication(subscription, nodeId, channel, tasks, runtimes, () -> open.remove(id));
+    if (open.size() >= SUBSCRIPTIONS_MAX) {
+      publication.refuse(
+          "node %s publishes %d logs already, its limit".formatted(nodeId, SUBSCRIPTIONS_MAX));
+      return;
+    }
+    if (open.putIfAbsent(id, publication) == null) {
+      publication.start(blocking);
+    }
+  }
+
+  /// Stops publishing.
+  public void unsubscribe(String subscriptionId) {
+    var publication = open.get(subscriptionId);
+    if (publication != null) {
+      publication.cancel();
+    }
+  }
+
+  /// Cancels all subscriptions: the manager is gone, and so are its clients.
+  public void disconnected() {
+    open.values().forEach(LogPublication::cancel);
+  }
+
+  @Override
+  public void close() {
+    disconnected();
+  }
+}

@@ -1,0 +1,121 @@
+package dev.skein.worker.agent.mesh;
+
+import dev.skein.proto.v1.MeshEndpoint;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.MeshUpdate;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// The managers' table for the routing mesh, and the draining endpoints to which this node's mesh
+/// has no connection left.
+///
+/// Not thread-safe: owned by the agent's core.
+public final class MeshView {
+
+  private final TreeMap<String, MeshService> services = new TreeMap<>();
+  private final MeshUpdate.Builder parts = MeshUpdate.newBuilder();
+  private final Set<String> draining = new HashSet<>();
+  private final Set<String> letGo = new HashSet<>();
+
+  public MeshView(List<MeshService> known) {
+    known.forEach(service -> services.put(service.getServiceId(), service));
+    refreshDraining();
+  }
+
+  /// Applies an update, or stores one part of it.
+  ///
+  /// @return the complete update once the table has it; null while parts are missing
+  public @Nullable MeshUpdate update(MeshUpdate part) {
+    if (part.getComplete()) {
+      // A complete table starts a new session; unfinished parts of an earlier one are void.
+      parts.clear();
+    }
+    parts.mergeFrom(part);
+    if (part.getMore()) {
+      return null;
+    }
+    var update = parts.build();
+    parts.clear();
+    if (update.getComplete()) {
+      services.clear();
+    }
+    update.getRemovedList().forEach(services::remove);
+    update.getServicesList().forEach(service -> services.remove(service.getServiceId()));
+    for (var service : update.getServicesList()) {
+      services.merge(
+          service.getServiceId(),
+          service,
+          (before, next) -> before.toBuilder().addAllEndpoints(next.getEndpointsList()).build());
+    }
+    refreshDraining();
+    return update;
+  }
+
+  /// Marks endpoints as draining until the managers say otherwise. Returns whether there were any.
+  public boolean drain(Set<String> taskIds) {
+    var any = false;
+    for (var entry : services.entrySet()) {
+      var service = entry.getValue().toBuilder();
+      for (var endpoint : service.getEndpointsBuilderList()) {
+        if (taskIds.contains(endpoint.getTaskId())) {
+          endpoint.setDraining(true);
+          any = true;
+        }
+      }
+      entry.setValue(service.build());
+    }
+    refreshDraining();
+    return any;
+  }
+
+  private void refreshDraining() {
+    draining.clear();
+    for (var service : services.values()) {
+      for (var endpoint : service.getEndpointsList()) {
+        if (endpoint.getDraining()) {
+          draining.add(endpoint.getTaskId());
+        }
+      }
+    }
+    letGo.retainAll(draining);
+  }
+
+  /// Notes that the mesh let go of an endpoint. Returns whether the managers wait for that.
+  public boolean letGo(String taskId) {
+    return draining.contains(taskId) && letGo.add(taskId);
+  }
+
+  /// All draining endpoints that the mesh has let go of, to be reported to a new leader.
+  public List<String> letGo() {
+    return letGo.stream().sorted().toList();
+  }
+
+  /// The table without dead endpoints, which this node knows before the managers do.
+  public List<MeshService> table(Predicate<MeshEndpoint> dead) {
+    var table = new ArrayList<MeshService>(services.size());
+    for (var service : services.values()) {
+      table.add(
+          service.getEndpointsList().stream().anyMatch(dead) ? without(service, dead) : service);
+    }
+    return table;
+  }
+
+  /// Whether a task is an endpoint of some service.
+  public boolean contains(String taskId) {
+    return services.values().stream()
+        .flatMap(service -> service.getEndpointsList().stream())
+        .anyMatch(endpoint -> endpoint.getTaskId().equals(taskId));
+  }
+
+  private static MeshService without(MeshService service, Predicate<MeshEndpoint> dead) {
+    return service.toBuilder()
+        .clearEndpoints()
+        .addAllEndpoints(service.getEndpointsList().stream().filter(dead.negate()).toList())
+        .build();
+  }
+}

@@ -1,0 +1,127 @@
+package dev.skein.worker.agent.session;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/// Chooses the next manager to try, and the pause before it. Uses no clock and does no I/O.
+///
+/// After a lost session it tries the managers in quick succession, because a dead leader has a
+/// successor within a second; then the pauses grow. It follows a redirect to the leader at once.
+/// Not thread-safe.
+public final class ManagerFinder {
+
+  /// The most addresses kept.
+  static final int ADDRESSES_MAX = 32;
+
+  /// The longest pause between quick tries; the actual one is random, from half of it.
+  static final Duration QUICK = Duration.ofMillis(100);
+
+  /// Quick tries after a lost session; they take about a second.
+  static final int QUICK_TRIES = 15;
+
+  /// Doublings of the quick pause after a manager was busy, at least: to 0.8 s.
+  private static final int BUSY_DOUBLINGS = 3;
+
+  /// The longest pause. Three of them are shorter than the time that the first leader after a long
+  /// outage gives a node.
+  static final Duration SLOWEST = Duration.ofSeconds(4);
+
+  /// Redirects followed without a pause; two managers may disagree on the leader.
+  static final int REDIRECTS_MAX = 3;
+
+  private final RandomGenerator random;
+  private List<String> addresses;
+  private int position;
+  private int failures;
+  private int redirects;
+  private boolean atOnce = true;
+
+  public ManagerFinder(List<String> addresses, RandomGenerator random) {
+    if (addresses.isEmpty()) {
+      throw new IllegalArgumentException("no manager's address is known: the node can't join");
+    }
+    this.random = random;
+    this.addresses = limited(addresses);
+    position = random.nextInt(this.addresses.size());
+    // Begins with quick tries: the whole cluster may have been restarted at once.
+  }
+
+  private static List<String> limited(List<String> addresses) {
+    return new LinkedHashSet<>(addresses).stream().limit(ADDRESSES_MAX).toList();
+  }
+
+  /// Takes the leader's list of managers, the leader first.
+  public void known(List<String> listed) {
+    if (!listed.isEmpty()) {
+      addresses = limited(listed);
+      position = 0;
+    }
+  }
+
+  /// The managers' addresses, the likeliest leader first.
+  List<String> addresses() {
+    return addresses;
+  }
+
+  /// The manager to try now.
+  public String next() {
+    return addresses.get(position % addresses.size());
+  }
+
+  /// The tried manager accepted the session.
+  public void accepted() {
+    failures = 0;
+    redirects = 0;
+    atOnce = true;
+  }
+
+  /// The tried manager named the leader.
+  public void redirected(String leader) {
+    var index = addresses.indexOf(leader);
+    if (index < 0) {
+      var longer = new ArrayList<String>();
+      longer.add(leader);
+      longer.addAll(addresses);
+      addresses = limited(longer);
+      index = 0;
+    }
+    position = index;
+    if (++redirects > REDIRECTS_MAX) {
+      redirects = 0;
+      failures++;
+    } else {
+      atOnce = true;
+    }
+  }
+
+  /// The tried manager refused or lost the session.
+  public void failed() {
+    failures++;
+    position = (position + 1) % addresses.size();
+  }
+
+  /// The tried manager is too busy for another session.
+  public void busy() {
+    failures = Math.max(failures + 1, QUICK_TRIES + BUSY_DOUBLINGS);
+    atOnce = false;
+  }
+
+  /// The pause before [#next] is tried.
+  public Duration pause() {
+    if (atOnce) {
+      atOnce = false;
+      return Duration.ZERO;
+    }
+    // The first tries are quick; then the pauses double up to the slowest.
+    var doublings = Math.clamp(failures - QUICK_TRIES, 0, 10);
+    var longest = QUICK.multipliedBy(1L << doublings);
+    if (longest.compareTo(SLOWEST) > 0) {
+      longest = SLOWEST;
+    }
+    var half = longest.toNanos() / 2;
+    return Duration.ofNanos(half + random.nextLong(half + 1));
+  }
+}

@@ -1,0 +1,18 @@
+package dev.skein.worker.agent.task;
+
+/// An operation that [TaskMachine] requests for its task. An event reports its success or failure.
+public enum TaskEffect {
+  /// Prepare the task: answered by [TaskEvent.Prepared] or [TaskEvent.PrepareFailed].
+  PREPARE,
+  /// Start it: answered by [TaskEvent.Started] or [TaskEvent.StartFailed].
+  START,
+  /// Probe its health within the check's timeout: answered by [TaskEvent.Probed]. Only this
+  /// operation runs beside others.
+  PROBE,
+  /// Signal it, wait for its grace period, then kill the rest: answered by [TaskEvent.Exited] or
+  /// [TaskEvent.StopFailed].
+  STOP,
+  /// Remove its files and everything else that the node holds for it: answered by
+  /// [TaskEvent.Removed] or [TaskEvent.RemoveFailed].
+  REMOVE
+}

@@ -1,0 +1,89 @@
+package dev.skein.worker.agent.task;
+
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// An event of one task on this node.
+public sealed interface TaskEvent {
+
+  /// The managers sent the task, new or changed.
+  record Assigned(AssignedTask task) implements TaskEvent {}
+
+  /// The managers no longer have the task: stop and forget it.
+  record Unassigned() implements TaskEvent {}
+
+  /// No mesh has a connection to the task (or the managers gave up waiting): it may be signalled.
+  record Drained() implements TaskEvent {}
+
+  /// Its preparation or start was skipped because the task is no longer wanted.
+  record Skipped() implements TaskEvent {}
+
+  /// Its preparation takes a while; `progress` is for the user.
+  record Preparing(String progress) implements TaskEvent {}
+
+  /// The task is prepared.
+  record Prepared() implements TaskEvent {}
+
+  /// The task can't run here; `reason` is for the user.
+  record PrepareFailed(String reason) implements TaskEvent {}
+
+  /// Its process runs; `ports` are the ports that the node assigned.
+  ///
+  /// @param healthcheck the service's, completed by the image's; null if there is no image
+  record Started(int pid, List<PortConfig> ports, @Nullable Healthcheck healthcheck)
+      implements TaskEvent {
+    /// A task without an image.
+    public Started(int pid, List<PortConfig> ports) {
+      this(pid, ports, null);
+    }
+
+    public static Started of(RunningTask running, List<PortConfig> ports) {
+      var container = running.spec().container();
+      return new Started(
+          Math.toIntExact(running.pid()),
+          ports,
+          container == null ? null : container.spec().getHealthcheck());
+    }
+  }
+
+  /// Its process could not be started; `reason` is for the user.
+  record StartFailed(String reason) implements TaskEvent {}
+
+  /// All its processes have ended, by themselves or because it was stopped.
+  ///
+  /// @param reason details beyond the exit code, for the user; "" when there are none
+  /// @param oomKilled whether the kernel killed one of its processes for lack of memory
+  record Exited(int code, String reason, boolean oomKilled) implements TaskEvent {
+
+    /// The end of a task that had enough memory.
+    public Exited(int code, String reason) {
+      this(code, reason, false);
+    }
+
+    public static Exited of(Exit exit) {
+      return new Exited(exit.code(), exit.success() ? "" : exit.message(), exit.oomKilled());
+    }
+  }
+
+  /// A probe of its health ended.
+  ///
+  /// @param output the probe's message for the user; unused when it passed
+  record Probed(boolean healthy, String output) implements TaskEvent {}
+
+  /// Stopping it failed; it is tried again.
+  record StopFailed(String reason) implements TaskEvent {}
+
+  /// Nothing of it is left on this node.
+  record Removed() implements TaskEvent {}
+
+  /// Removing it failed; it is tried again.
+  record RemoveFailed(String reason) implements TaskEvent {}
+
+  /// Time has passed.
+  record Tick() implements TaskEvent {}
+}

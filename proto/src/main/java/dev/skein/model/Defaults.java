@@ -95,7 +95,7 @@ public final class Defaults {
 
   /// The name of the runtime that runs the task.
   public static String runtime(TaskSpec spec) {
-    return spec.getRuntime().isEmpty() ? CONTAINER_RUNTIME : spec.getRuntime();
+    return spec.getRuntime().isEmpty() ? RuntimeKind.DEFAULT.id() : spec.getRuntime();
   }
 
   /// The spec with a virtual IP, unless it asks for another mode.

@@ -2,11 +2,12 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import java.util.List;
@@ -57,10 +58,20 @@ final class ContainerRules {
   /// @throws Rejection naming the first problem
   static void check(ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
-    if (TaskContent.isProcess(task)) {
-      checkProcess(task);
-      return;
+    var runtime = RuntimeKind.of(task);
+    switch (runtime) {
+      case CONTAINER -> checkContainer(spec);
+      case PROCESS -> checkProcess(task.getContainerSpec());
+      // With this case the compiler requires one for each runtime.
+      case null -> throw new AssertionError();
     }
+    if (task.hasLogDriver() && !runtime.has(RuntimeKind.Trait.LOG_OPTIONS)) {
+      throw invalid("TaskSpec: only containers have log options: leave them out, or run an image");
+    }
+  }
+
+  private static void checkContainer(ServiceSpec spec) throws Rejection {
+    var task = spec.getTaskTemplate();
     try {
       ContainerSettings.check(task.getContainerSpec(), task.getLogDriver());
       Mounts.check(TaskTemplates.sampleMounts(spec));
@@ -72,8 +83,7 @@ final class ContainerRules {
     }
   }
 
-  private static void checkProcess(TaskSpec task) throws Rejection {
-    var spec = task.getContainerSpec();
+  private static void checkProcess(ContainerSpec spec) throws Rejection {
     refuseForProcess("init", spec.hasInit());
     refuseForProcess("tty", spec.getTty());
     refuseForProcess("open-stdin", spec.getOpenStdin());
@@ -88,9 +98,6 @@ final class ContainerRules {
     refuseForProcess("ulimits", spec.getUlimitsCount() > 0);
     refuseForProcess("oom-score-adj", spec.getOomScoreAdj() != 0);
     refuseForProcess("devices", spec.getDevicesCount() > 0);
-    if (task.hasLogDriver()) {
-      throw invalid("TaskSpec: only containers have log options: leave them out, or run an image");
-    }
   }
 
   private static void refuseForProcess(String setting, boolean given) throws Rejection {

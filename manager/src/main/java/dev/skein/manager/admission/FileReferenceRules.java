@@ -2,9 +2,10 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.FileReference;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.RuntimeKind.FileArrival;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -33,7 +34,7 @@ final class FileReferenceRules {
       throw invalid(
           "%d secrets and configs exceed the limit of %d", references.size(), REFERENCES_MAX);
     }
-    var isProcess = TaskContent.isProcess(spec);
+    var files = RuntimeKind.of(spec).files();
     var taken = new LinkedHashMap<Path, FileReference>();
     for (var reference : references) {
       var kind = Kinds.of(reference);
@@ -42,8 +43,12 @@ final class FileReferenceRules {
         throw invalid("%s not found: %s (id '%s')", kind, reference.name(), reference.id());
       }
       checkTarget(reference);
-      checkAccess(reference, isProcess);
-      var path = isProcess ? reference.ofProcess() : reference.inContainer();
+      checkAccess(reference, files);
+      var path =
+          switch (files) {
+            case MOUNTS -> reference.inContainer();
+            case DIRECTORY -> reference.ofProcess();
+          };
       for (var other : taken.entrySet()) {
         if (other.getKey().startsWith(path) || path.startsWith(other.getKey())) {
           throw invalid(
@@ -69,13 +74,13 @@ final class FileReferenceRules {
     }
   }
 
-  private static void checkAccess(FileReference reference, boolean isProcess) throws Rejection {
+  private static void checkAccess(FileReference reference, FileArrival files) throws Rejection {
     for (var owner : List.of(reference.file().getUid(), reference.file().getGid())) {
       if (!OWNER.matcher(owner).matches()) {
         throw invalid(
             "%s: invalid uid or gid '%s': use a number of up to 9 digits", reference, owner);
       }
-      if (isProcess && !NO_OWNER.matcher(owner).matches()) {
+      if (files == FileArrival.DIRECTORY && !NO_OWNER.matcher(owner).matches()) {
         throw invalid(
             "%s: the files of a process belong to its user: leave uid and gid out", reference);
       }

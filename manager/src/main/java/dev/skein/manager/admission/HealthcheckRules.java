@@ -2,9 +2,9 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.ServiceSpec;
@@ -25,7 +25,13 @@ final class HealthcheckRules {
   static void check(ServiceSpec spec) throws Rejection {
     var container = spec.getTaskTemplate().getContainerSpec();
     var check = container.getHealthcheck();
-    if (!Defaults.hasHealthcheck(container) && !TaskContent.isProcess(spec.getTaskTemplate())) {
+    var runtime = RuntimeKind.of(spec.getTaskTemplate());
+    if (!runtime.has(RuntimeKind.Trait.EXEC)
+        && check.getTestCount() > 0
+        && check.getTest(0).startsWith("CMD")) {
+      throw invalid("Healthcheck: %s can't run commands: use HTTP or TCP", runtime.plural());
+    }
+    if (!Defaults.hasHealthcheck(container) && runtime.hasImage()) {
       checkTimes(check);
     } else {
       check(check, spec.getEndpointSpec());

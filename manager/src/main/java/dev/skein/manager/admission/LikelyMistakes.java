@@ -1,11 +1,11 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Mounts;
 import dev.skein.model.Networks;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
@@ -34,7 +34,7 @@ final class LikelyMistakes {
     if (spec.getRollbackConfig().getFailureAction() == FailureAction.FAILURE_ACTION_ROLLBACK) {
       warnings.add("a rollback that fails is paused, not rolled back");
     }
-    if (TaskContent.isProcess(task)) {
+    if (!RuntimeKind.of(task).hasImage()) {
       inProcess(task.getContainerSpec(), warnings);
     }
     inHealthcheck(task.getContainerSpec(), warnings);

@@ -19,6 +19,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AutoscaleStatus;
@@ -266,21 +267,20 @@ final class ServiceAdmission {
   /// A service can't switch between processes and containers: its tasks would need other nodes, and
   /// its command was written for the old runtime.
   private static void checkRuntime(ServiceSpec before, ServiceSpec after) throws Rejection {
-    var image = after.getTaskTemplate().getContainerSpec().getImage();
-    var isProcess = TaskContent.isProcess(before.getTaskTemplate());
-    if (isProcess == TaskContent.isProcess(after.getTaskTemplate())) {
-      return;
-    }
-    if (isProcess) {
+    var old = RuntimeKind.of(before.getTaskTemplate());
+    var wanted = RuntimeKind.of(after.getTaskTemplate());
+    if (old != wanted) {
       throw invalid(
-          "service %s runs processes of the host, which have no image, and cannot be updated to run"
-              + " %s: create another service for that",
-          before.getName(), image);
+          "service %s runs %s and cannot be updated to run %s: create another service for that",
+          before.getName(),
+          old.plural()
+              + (old.hasImage() ? " of the image " + image(before) : ", which have no image,"),
+          wanted.hasImage() && !old.hasImage() ? image(after) : wanted.plural());
     }
-    throw invalid(
-        "service %s runs containers of the image %s and cannot be updated to run processes of the"
-            + " host: create another service for that",
-        before.getName(), before.getTaskTemplate().getContainerSpec().getImage());
+  }
+
+  private static String image(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getImage();
   }
 
   /// Applies a user's update. A paused update resumes. A rotation, or a change without a new

@@ -5,7 +5,6 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.NetworkCatalog;
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
@@ -14,6 +13,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 
@@ -56,12 +56,10 @@ final class ServiceNetworks {
   /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace.
   private static void checkSctp(ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
-    var onHost =
-        task.getNetworksCount() == 0
-            ? TaskContent.isProcess(task)
-            : Networks.joins(task, Networks.HOST);
     for (var port : spec.getEndpointSpec().getPortsList()) {
-      if (onHost && port.getProtocol() == Protocol.PROTOCOL_SCTP && !Endpoints.isHostMode(port)) {
+      if (port.getProtocol() == Protocol.PROTOCOL_SCTP
+          && !Endpoints.isHostMode(port)
+          && isOnHost(task)) {
         throw invalid(
             "the routing mesh can't carry port %d/sctp to tasks on the network host: use another"
                 + " --network, such as bridge, or mode=host",
@@ -102,5 +100,11 @@ final class ServiceNetworks {
         }
       }
     }
+  }
+
+  private static boolean isOnHost(TaskSpec task) throws Rejection {
+    return task.getNetworksCount() == 0
+        ? TaskSpecRules.runtime(task).defaultNetwork().equals(Networks.HOST)
+        : Networks.joins(task, Networks.HOST);
   }
 }

@@ -4,7 +4,6 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.Endpoints;
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.fact.cron.CronException;
 import dev.skein.manager.fact.cron.CronSchedule;
@@ -12,6 +11,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.FailureAction;
@@ -69,9 +69,9 @@ final class ServiceSpecRules {
     try {
       var container = spec.getTaskTemplate().getContainerSpec();
       TaskTemplates.check(
-          TaskContent.isProcess(spec.getTaskTemplate())
-              ? container
-              : TaskTemplates.withoutForeignArguments(container),
+          RuntimeKind.of(spec.getTaskTemplate()).hasImage()
+              ? TaskTemplates.withoutForeignArguments(container)
+              : container,
           spec.getLabelsMap());
     } catch (TemplateException wrong) {
       throw invalid("ContainerSpec: %s", String.valueOf(wrong.getMessage()));

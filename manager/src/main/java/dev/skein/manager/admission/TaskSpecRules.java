@@ -2,10 +2,10 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.ImageName;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ResourceRequirements;
@@ -13,12 +13,10 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.TaskSpec;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Validates task templates.
 final class TaskSpecRules {
-  /// Placeholder image for host processes.
-  static final String PROCESS_IMAGE = Defaults.PROCESS_IMAGE;
-
   /// Linux signals by name or number, as the worker's `Signal` parses them.
   private static final Pattern SIGNAL =
       Pattern.compile(
@@ -32,32 +30,42 @@ final class TaskSpecRules {
 
   /// @throws Rejection naming the first problem
   static void check(TaskSpec spec) throws Rejection {
-    switch (Defaults.runtime(spec)) {
-      case Defaults.PROCESS_RUNTIME -> checkProcess(spec.getContainerSpec());
-      case Defaults.CONTAINER_RUNTIME -> checkImage(spec.getContainerSpec().getImage());
-      default ->
-          throw invalid(
-              "TaskSpec: unknown runtime '%s': use %s or %s",
-              spec.getRuntime(), Defaults.PROCESS_RUNTIME, Defaults.CONTAINER_RUNTIME);
+    var runtime = runtime(spec);
+    if (runtime.hasImage()) {
+      checkImage(spec.getContainerSpec().getImage());
+    } else {
+      checkProgram(spec.getContainerSpec(), runtime);
     }
-    checkContainer(spec.getContainerSpec(), TaskContent.isProcess(spec));
+    checkContainer(spec.getContainerSpec(), runtime);
     checkResources(spec.getResources());
     checkRestart(spec.getRestartPolicy());
     PlacementRules.check(spec.getPlacement());
   }
 
-  private static void checkProcess(ContainerSpec spec) throws Rejection {
-    var image = spec.getImage();
-    if (!image.isEmpty() && !image.equals(PROCESS_IMAGE)) {
+  /// The runtime of a template that may not have been checked yet.
+  static RuntimeKind runtime(TaskSpec spec) throws Rejection {
+    var runtime = RuntimeKind.named(Defaults.runtime(spec));
+    if (runtime.isEmpty()) {
+      var known = Stream.of(RuntimeKind.values()).map(RuntimeKind::id).toList();
       throw invalid(
-          "ContainerSpec: the runtime process has no images, got '%s': leave it out or use %s",
-          image, PROCESS_IMAGE);
+          "TaskSpec: unknown runtime '%s': use %s", spec.getRuntime(), String.join(" or ", known));
+    }
+    return runtime.get();
+  }
+
+  private static void checkProgram(ContainerSpec spec, RuntimeKind runtime) throws Rejection {
+    var image = spec.getImage();
+    if (!image.isEmpty() && !image.equals(runtime.placeholderImage())) {
+      throw invalid(
+          "ContainerSpec: the runtime %s has no images, got '%s': leave it out or use %s",
+          runtime.id(), image, runtime.placeholderImage());
     }
     if (spec.getCommandCount() + spec.getArgsCount() == 0) {
-      throw invalid("ContainerSpec: a process needs a command, such as -- /usr/bin/sleep 100");
+      throw invalid(
+          "ContainerSpec: a %s needs a command, such as -- /usr/bin/sleep 100", runtime.id());
     }
     if ((spec.getCommandCount() > 0 ? spec.getCommand(0) : spec.getArgs(0)).isEmpty()) {
-      throw invalid("ContainerSpec: the command of a process cannot be empty");
+      throw invalid("ContainerSpec: the command of a %s cannot be empty", runtime.id());
     }
   }
 
@@ -70,7 +78,7 @@ final class TaskSpecRules {
     }
   }
 
-  private static void checkContainer(ContainerSpec spec, boolean isProcess) throws Rejection {
+  private static void checkContainer(ContainerSpec spec, RuntimeKind runtime) throws Rejection {
     ServiceSpecRules.checkLabels("container", spec.getLabelsMap());
     if (spec.getCommandCount() + spec.getArgsCount() > SpecLimits.ARGUMENTS) {
       throw invalid(
@@ -84,9 +92,9 @@ final class TaskSpecRules {
     }
     for (var variable : spec.getEnvList()) {
       var equals = variable.indexOf('=');
-      // In a container, a bare name unsets the image's variable.
+      // A bare name unsets the image's variable.
       if (equals == 0
-          || (equals < 0 && (isProcess || variable.isEmpty()))
+          || (equals < 0 && (!runtime.hasImage() || variable.isEmpty()))
           || variable.indexOf(0) >= 0) {
         // The value may be a secret: only the name is shown.
         var name = equals < 0 ? variable : variable.substring(0, equals);

@@ -1,6 +1,7 @@
 package dev.skein.manager.fact;
 
 import dev.skein.model.ImageName;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ImageNames;
 import dev.skein.proto.v1.RegistryAuth;
@@ -83,7 +84,7 @@ public final class ServiceImages {
 
   private static Optional<ImageName> image(TaskSpec task) {
     var image = task.getContainerSpec().getImage();
-    return TaskContent.isProcess(task) || !ImageName.isValid(image)
+    return !RuntimeKind.of(task).hasImage() || !ImageName.isValid(image)
         ? Optional.empty()
         : Optional.of(ImageName.parse(image));
   }

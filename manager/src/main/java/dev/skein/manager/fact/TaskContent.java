@@ -3,6 +3,7 @@ package dev.skein.manager.fact;
 import dev.skein.model.Defaults;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Ports;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
@@ -39,11 +40,6 @@ import java.util.function.Function;
 public final class TaskContent {
   private TaskContent() {}
 
-  /// Whether tasks of the spec are host processes rather than containers.
-  public static boolean isProcess(TaskSpec spec) {
-    return spec.getRuntime().equals(Defaults.PROCESS_RUNTIME);
-  }
-
   /// Whether tasks of both revisions are the same, apart from their placement.
   public static boolean isSame(SpecRevision a, SpecRevision b) {
     return content(a.getTask()).equals(content(b.getTask()))
@@ -68,7 +64,7 @@ public final class TaskContent {
 
   /// The part of the spec that a task sees, in canonical form.
   private static TaskSpec content(TaskSpec spec) {
-    var isProcess = isProcess(spec);
+    var runtime = RuntimeKind.of(spec);
     return spec.toBuilder()
         .clearPlacement()
         .clearRestartPolicy()
@@ -77,15 +73,17 @@ public final class TaskContent {
             spec.getNetworksList().stream()
                 .sorted(Comparator.comparing(NetworkAttachmentConfig::getTarget))
                 .toList())
-        .setRuntime(isProcess ? Defaults.PROCESS_RUNTIME : Defaults.CONTAINER_RUNTIME)
+        .setRuntime(runtime.id())
         .setContainerSpec(
-            isProcess ? process(spec.getContainerSpec()) : container(spec.getContainerSpec()))
+            runtime.hasImage()
+                ? withImage(spec.getContainerSpec())
+                : withoutImage(spec.getContainerSpec()))
         .setResources(content(spec.getResources()))
         .build();
   }
 
   /// An image may say how its containers are stopped and checked where the spec does not.
-  private static ContainerSpec container(ContainerSpec spec) {
+  private static ContainerSpec withImage(ContainerSpec spec) {
     var content =
         spec.toBuilder()
             .clearEnv()
@@ -116,9 +114,9 @@ public final class TaskContent {
     return all.stream().sorted(Comparator.comparing(key)).toList();
   }
 
-  private static ContainerSpec process(ContainerSpec spec) {
+  private static ContainerSpec withoutImage(ContainerSpec spec) {
     var content =
-        container(spec).toBuilder()
+        withImage(spec).toBuilder()
             .clearImage()
             .clearCommand()
             .addAllCommand(spec.getCommandList())

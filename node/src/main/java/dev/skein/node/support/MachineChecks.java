@@ -6,12 +6,12 @@ import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.worker.WorkerNode;
-import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.ContainerdCheck;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -150,8 +150,7 @@ final class MachineChecks {
     }
     var hasContainers =
         worker.tasks().values().stream()
-            .anyMatch(
-                task -> !task.assignment().getSpec().getRuntime().equals(Defaults.PROCESS_RUNTIME));
+            .anyMatch(task -> Defaults.runtime(task.spec()).equals(RuntimeKind.CONTAINER.id()));
     return worker.description().getCapabilitiesList().stream()
         // A lost address makes the runtimes unavailable, and is reported once, as the node's error.
         .filter(each -> error.isEmpty() || !each.getReason().equals(error))
@@ -160,7 +159,7 @@ final class MachineChecks {
   }
 
   private static Finding capability(Capability capability, boolean hasContainers) {
-    var isContainerd = capability.getName().equals(ContainerRuntime.NAME);
+    var isContainerd = capability.getName().equals(RuntimeKind.CONTAINER.id());
     var check = isContainerd ? "containerd" : capability.getName();
     var reason = capability.getReason();
     if (capability.getAvailable()) {

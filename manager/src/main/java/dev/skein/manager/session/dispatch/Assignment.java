@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.fact.TaskTemplates;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Node;
@@ -79,7 +79,7 @@ final class Assignment {
     if (cluster == null
         || !cluster.getSpec().getTaskDefaults().hasLogDriver()
         || spec.hasLogDriver()
-        || TaskContent.isProcess(spec)) {
+        || !RuntimeKind.of(spec).has(RuntimeKind.Trait.LOG_OPTIONS)) {
       return spec;
     }
     return spec.toBuilder()

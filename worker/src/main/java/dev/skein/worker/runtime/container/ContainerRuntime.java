@@ -12,8 +12,8 @@ import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.host.process.ProcessWatcher;
 import dev.skein.host.process.Signal;
-import dev.skein.model.Defaults;
 import dev.skein.model.RegistryAuths;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.Execution;
@@ -61,7 +61,7 @@ import org.slf4j.LoggerFactory;
 public final class ContainerRuntime implements TaskRuntime {
 
   /// The runtime's name in task templates.
-  public static final String NAME = Defaults.CONTAINER_RUNTIME;
+  public static final String NAME = RuntimeKind.CONTAINER.id();
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerRuntime.class);
 

@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Capability;
 
 /// Tries containerd for a node that has no runtime yet.
@@ -11,7 +12,7 @@ public final class ContainerdCheck {
     try (var engine = new Engine(ContainerRuntimeConfig.usualSockets(), "skein")) {
       var missing = engine.missing();
       return Capability.newBuilder()
-          .setName(ContainerRuntime.NAME)
+          .setName(RuntimeKind.CONTAINER.id())
           .setAvailable(missing.isEmpty())
           .setReason(missing)
           .build();

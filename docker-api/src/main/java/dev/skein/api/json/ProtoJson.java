@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import dev.skein.api.http.ApiException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Instant;
@@ -35,7 +36,22 @@ public final class ProtoJson {
   public static <M extends Message> M fromJson(
       JsonObject json, M prototype, boolean ignoresUnknown) {
     var builder = prototype.newBuilderForType();
-    new ProtoJsonReader(ignoresUnknown).read(json, builder, "");
+    new ProtoJsonReader(ignoresUnknown, false).read(json, builder, "");
+    return (M) builder.build();
+  }
+
+  /// Reads a daemon's answer, which may be newer than this program. A message that had an unknown
+  /// field or enum value gets an unknown field of protobuf's as a mark.
+  ///
+  /// @throws IllegalArgumentException if a known field has the wrong type
+  @SuppressWarnings("unchecked") // A message's builder builds that message.
+  public static <M extends Message> M fromAnswer(JsonObject json, M prototype) {
+    var builder = prototype.newBuilderForType();
+    try {
+      new ProtoJsonReader(true, true).read(json, builder, "");
+    } catch (ApiException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
     return (M) builder.build();
   }
 

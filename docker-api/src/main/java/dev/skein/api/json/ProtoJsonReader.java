@@ -11,6 +11,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Duration;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import com.google.protobuf.UnknownFieldSet;
 import dev.skein.api.http.ApiException;
 import dev.skein.model.LetterCase;
 import java.math.BigInteger;
@@ -28,11 +29,17 @@ final class ProtoJsonReader {
   private static final BigInteger NANOS_PER_SECOND = BigInteger.valueOf(1_000_000_000);
   private static final int MAX_SHOWN_CHARS = 64;
 
+  /// Protobuf reserves this field number, so no message has it.
+  private static final int UNKNOWN_FIELD = 19_000;
+
   private final boolean ignoresUnknown;
+  private final boolean isAnswer;
 
   /// @param ignoresUnknown see {@link ProtoJson#fromJson}
-  ProtoJsonReader(boolean ignoresUnknown) {
+  /// @param isAnswer see {@link ProtoJson#fromAnswer}
+  ProtoJsonReader(boolean ignoresUnknown, boolean isAnswer) {
     this.ignoresUnknown = ignoresUnknown;
+    this.isAnswer = isAnswer;
   }
 
   void read(JsonObject json, Message.Builder builder, String path) {
@@ -41,12 +48,27 @@ final class ProtoJsonReader {
       var value = entry.getValue();
       var field = shape.byName().get(LetterCase.lower(entry.getKey()));
       var fieldPath = path.isEmpty() ? entry.getKey() : path + "." + entry.getKey();
-      if (field == null) {
+      if (isAnswer && (field == null || hasUnknownConstant(field.descriptor(), value))) {
+        var mark = UnknownFieldSet.Field.newBuilder().addVarint(1).build();
+        builder.setUnknownFields(
+            UnknownFieldSet.newBuilder().addField(UNKNOWN_FIELD, mark).build());
+      } else if (field == null) {
         refuseUnlessEmpty(builder, entry.getKey(), value, fieldPath);
       } else if (!value.isJsonNull()) {
         readField(field.descriptor(), value, builder, fieldPath);
       }
     }
+  }
+
+  private static boolean hasUnknownConstant(FieldDescriptor field, JsonElement value) {
+    if (field.getType() != FieldDescriptor.Type.ENUM) {
+      return false;
+    }
+    if (value instanceof JsonArray list) {
+      return list.asList().stream().anyMatch(each -> hasUnknownConstant(field, each));
+    }
+    var text = value.isJsonPrimitive() ? LetterCase.lower(value.getAsString()) : "";
+    return !text.isEmpty() && !MessageShape.of(field.getEnumType()).values().containsKey(text);
   }
 
   private void refuseUnlessEmpty(

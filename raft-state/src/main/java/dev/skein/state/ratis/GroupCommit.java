@@ -16,10 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Combines proposals into log entries.
 ///
-/// While fewer than [RaftLimits#ENTRIES_IN_FLIGHT_MAX] entries are in flight, a proposal goes out
-/// at once, on its caller's thread; otherwise it shares an entry with the others that wait. An
-/// entry costs as much as a dozen proposals, however small it is. So if many writers waited for the
-/// last entry, the next one lingers briefly for more proposals, like Kafka's `linger.ms`.
+/// While no entry is in flight, a proposal goes out at once, on its caller's thread; otherwise it
+/// shares the next entry with the others that wait. An entry costs as much as a dozen proposals,
+/// however small it is. So a second entry is in flight only if the proposals fill two.
 ///
 /// Entries keep the order of the proposals. Thread-safe; futures complete on the given executor
 /// only.
@@ -44,7 +43,6 @@ final class GroupCommit {
   private final Log log;
   private final Supplier<RaftException> notLeader;
   private final Executor completions;
-  private final Executor later;
   private final AtomicInteger drainRequests = new AtomicInteger();
 
   private final Object lock = new Object();
@@ -53,18 +51,12 @@ final class GroupCommit {
   private final Set<Batch> inFlight = new HashSet<>();
   private int proposals;
   private long bytes;
-  // Proposals that the next entry lingers for.
-  private int expected;
-  private boolean lingering;
-  private int lingers;
   private @Nullable RaftException closed;
 
-  /// @param later runs a task after [RaftLimits#LINGER]
-  GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions, Executor later) {
+  GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions) {
     this.log = log;
     this.notLeader = notLeader;
     this.completions = completions;
-    this.later = later;
   }
 
   /// @param record the record, or null for a barrier
@@ -109,13 +101,6 @@ final class GroupCommit {
       if (!inFlight.remove(batch)) {
         return;
       }
-      // Only half: proposals that come on their own, not as soon as the last ones are answered,
-      // would
-      // otherwise make each entry larger and later than the one before.
-      expected =
-          proposals < RaftLimits.LINGER_WRITERS_MIN
-              ? 0
-              : Math.min(proposals / 2, RaftLimits.ENTRY_RECORDS_MAX);
       batch.proposals().forEach(this::release);
     }
     if (failure != null) {
@@ -169,6 +154,9 @@ final class GroupCommit {
         }
       }
     }
+    if (unsent.isEmpty() && unknown.isEmpty()) {
+      return; // Nearly always, and an exception is expensive.
+    }
     fail(
         unsent,
         new RaftException.Unavailable("no quorum of managers answered in time", false, null));
@@ -203,14 +191,11 @@ final class GroupCommit {
         refused = new ArrayList<>(waiting);
         waiting.clear();
         refused.forEach(this::release);
-      } else if (readiness == Readiness.SOON
-          || inFlight.size() >= RaftLimits.ENTRIES_IN_FLIGHT_MAX
-          || linger()) {
+      } else if (readiness == Readiness.SOON || !mayFollow()) {
         return null;
       } else {
         Batch batch = take();
         inFlight.add(batch);
-        lingers = 0;
         return batch;
       }
     }
@@ -218,29 +203,14 @@ final class GroupCommit {
     return null;
   }
 
-  /// Whether the next entry waits for more proposals. If so, a timer runs.
-  private boolean linger() {
-    if (waiting.size() >= expected
-        || bytes >= RaftLimits.ENTRIES_IN_FLIGHT_MAX * RaftLimits.ENTRY_BYTES_TARGET) {
-      return false;
+  /// Whether the waiting proposals may follow the entries in flight.
+  private boolean mayFollow() {
+    if (inFlight.isEmpty()) {
+      return true;
     }
-    if (!lingering) {
-      lingering = true;
-      Proposal latest = waiting.getLast();
-      later.execute(() -> lingered(latest));
-    }
-    return true;
-  }
-
-  private void lingered(Proposal latest) {
-    synchronized (lock) {
-      lingering = false;
-      lingers++;
-      if (latest.equals(waiting.peekLast()) || lingers >= RaftLimits.LINGERS_MAX) {
-        expected = Math.min(expected, waiting.size());
-      }
-    }
-    drain();
+    return inFlight.size() < RaftLimits.ENTRIES_IN_FLIGHT_MAX
+        && (waiting.size() >= RaftLimits.ENTRY_RECORDS_MAX
+            || bytes >= RaftLimits.ENTRIES_IN_FLIGHT_MAX * RaftLimits.ENTRY_BYTES_TARGET);
   }
 
   private Batch take() {

@@ -16,15 +16,6 @@ public final class RaftLimits {
   /// Entries handed to Ratis and not applied yet. Two keep the disk and the network busy.
   static final int ENTRIES_IN_FLIGHT_MAX = 2;
 
-  /// Fewer concurrent proposals than this never linger.
-  static final int LINGER_WRITERS_MIN = 8;
-
-  /// An entry stops lingering when no proposal has come for this long.
-  static final Duration LINGER = Duration.ofMillis(4);
-
-  /// An entry lingers at most this many times, however many proposals come.
-  static final int LINGERS_MAX = 4;
-
   /// Proposals waiting or in flight.
   static final int PROPOSALS_MAX = 16_384;
 
@@ -58,6 +49,9 @@ public final class RaftLimits {
 
   /// Longest wait for a member's term. Without a majority, a log entry confirms the read.
   static final Duration TERM_ANSWER = Duration.ofMillis(200);
+
+  /// A read asks all members for their terms if its usual majority has not confirmed it by then.
+  static final Duration ASK_ALL_AFTER = Duration.ofMillis(10);
 
   /// Reconnect to a member that has not answered for this long.
   static final Duration TERM_REDIAL = Duration.ofSeconds(3);

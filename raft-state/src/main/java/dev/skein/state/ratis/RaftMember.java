@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import java.util.regex.Pattern;
+
 /// A voting member of the Raft group.
 ///
 /// @param id never reused in the cluster: a node that lost its disk returns with a new one
@@ -9,8 +11,10 @@ public record RaftMember(String id, String host, int port) {
   /// Longest id in characters.
   public static final int ID_CHARACTERS_MAX = 128;
 
+  private static final Pattern ID = Pattern.compile("[A-Za-z0-9._-]{1," + ID_CHARACTERS_MAX + "}");
+
   public RaftMember {
-    if (!id.matches("[A-Za-z0-9._-]{1," + ID_CHARACTERS_MAX + "}")) {
+    if (!ID.matcher(id).matches()) {
       throw new IllegalArgumentException(
           "member id '" + id + "' must have 1 to " + ID_CHARACTERS_MAX + " of A-Z a-z 0-9 . _ -");
     }

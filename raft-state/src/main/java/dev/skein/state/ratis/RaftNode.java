@@ -77,14 +77,14 @@ public final class RaftNode implements AutoCloseable {
         Executors.newSingleThreadExecutor(
             Thread.ofPlatform().daemon().name("raft-results-" + id).factory());
     this.leadership = new Leadership(listener, id, this::leads);
-    this.commit =
-        new GroupCommit(
-            new EntryLog(),
-            this::notLeader,
+    this.commit = new GroupCommit(new EntryLog(), this::notLeader, this::complete);
+    this.reads =
+        new ReadRounds(
+            this::leading,
+            this::term,
             this::complete,
             CompletableFuture.delayedExecutor(
-                RaftLimits.LINGER.toNanos(), TimeUnit.NANOSECONDS, this::complete));
-    this.reads = new ReadRounds(this::leading, this::term, this::complete);
+                RaftLimits.ASK_ALL_AFTER.toNanos(), TimeUnit.NANOSECONDS, Runnable::run));
     this.machine =
         new SealedStateMachine(
             machine, new Sealer(keyring, random), new Notices(), config.snapshotEntries(), id);

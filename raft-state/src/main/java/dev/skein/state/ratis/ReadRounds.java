@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -17,8 +18,9 @@ import org.jspecify.annotations.Nullable;
 /// this leader, which had applied it, or from an earlier one, whose entries a leader applies before
 /// it is ready. This holds however long the process pauses in between, and needs no clock.
 ///
-/// Reads that arrive during a round share the next one, which begins after all of them.
-/// Thread-safe; futures complete on the given executor only.
+/// A round first asks only the majority that confirmed the last one, and the other members a little
+/// later if it still needs them. Reads that arrive during a round share the next one, which begins
+/// after all of them. Thread-safe; futures complete on the given executor only.
 final class ReadRounds {
   /// This member's leadership, once it is ready.
   ///
@@ -50,6 +52,9 @@ final class ReadRounds {
   private final Supplier<@Nullable Leading> leading;
   private final Peers others;
   private final Executor completions;
+  private final Executor later;
+  // The members that confirmed the last round.
+  private volatile Set<String> usual = Set.of();
 
   private final Object lock = new Object();
   // All guarded by lock.
@@ -58,10 +63,13 @@ final class ReadRounds {
   private boolean running;
 
   /// @param leading this member's current leadership; null if it does not lead or is not ready
-  ReadRounds(Supplier<@Nullable Leading> leading, Peers others, Executor completions) {
+  /// @param later runs a task after [RaftLimits#ASK_ALL_AFTER]
+  ReadRounds(
+      Supplier<@Nullable Leading> leading, Peers others, Executor completions, Executor later) {
     this.leading = leading;
     this.others = others;
     this.completions = completions;
+    this.later = later;
   }
 
   /// Whether the machine has every change that was acknowledged before this call. False means only
@@ -126,7 +134,7 @@ final class ReadRounds {
     // Guarded by this.
     private final Set<String> agreed = new HashSet<>();
     private final Set<String> silent = new HashSet<>();
-    private boolean over;
+    private volatile boolean over;
 
     Round(CompletableFuture<Boolean> reads) {
       this.reads = reads;
@@ -138,12 +146,29 @@ final class ReadRounds {
         end(false);
         return;
       }
+      Set<String> first = usual;
+      List<RaftMember> atOnce = new ArrayList<>();
+      List<RaftMember> spare = new ArrayList<>();
+      boolean suffice = now.isMajority(first);
       synchronized (this) {
         agreed.add(now.self());
-        now.others().forEach(member -> silent.add(member.id()));
+        for (RaftMember member : now.others()) {
+          silent.add(member.id());
+          (suffice && !first.contains(member.id()) ? spare : atOnce).add(member);
+        }
         decide(now);
       }
-      for (RaftMember member : now.others()) {
+      ask(now, atOnce);
+      if (!spare.isEmpty()) {
+        later.execute(() -> ask(now, spare));
+      }
+    }
+
+    private void ask(Leading now, List<RaftMember> members) {
+      for (RaftMember member : members) {
+        if (over) {
+          return;
+        }
         CompletableFuture<Long> term;
         try {
           term = others.term(member);
@@ -163,11 +188,18 @@ final class ReadRounds {
     }
 
     private synchronized void decide(Leading now) {
+      if (over) {
+        return;
+      }
+      if (now.isMajority(agreed)) {
+        usual = Set.copyOf(agreed);
+        end(true);
+        return;
+      }
       Set<String> possible = new HashSet<>(agreed);
       possible.addAll(silent);
-      boolean confirmed = now.isMajority(agreed);
-      if (confirmed || !now.isMajority(possible)) {
-        end(confirmed);
+      if (!now.isMajority(possible)) {
+        end(false);
       }
     }
 

@@ -8,7 +8,6 @@ import org.junit.jupiter.api.Test;
 
 final class GroupCommitTest {
   private final ArrayDeque<Batch> entries = new ArrayDeque<>();
-  private final ArrayDeque<Runnable> timers = new ArrayDeque<>();
   private GroupCommit.Readiness readiness = GroupCommit.Readiness.READY;
   private final GroupCommit commit =
       new GroupCommit(
@@ -24,105 +23,43 @@ final class GroupCommitTest {
             }
           },
           () -> new RaftException.NotLeader(null),
-          Runnable::run,
-          timers::add);
+          Runnable::run);
 
   @Test
-  void aFewWritersShareEntriesAndNeverLinger() {
+  void proposalsThatComeDuringAnEntryShareTheNext() {
     propose(5);
-    assertThat(inFlight()).containsExactly(1, 1);
+    assertThat(inFlight()).containsExactly(1);
     finish();
-    assertThat(inFlight()).containsExactly(1, 3);
+    assertThat(inFlight()).containsExactly(4);
     finish();
     propose(1);
-    assertThat(inFlight()).containsExactly(3, 1);
-    assertThat(timers).isEmpty();
+    assertThat(inFlight()).containsExactly(1);
   }
 
   @Test
-  void largeRecordsDoNotLinger() {
-    serve(64);
+  void aFullEntryDoesNotWaitForTheOneInFlight() {
+    propose(1 + RaftLimits.ENTRY_RECORDS_MAX * 3);
+    assertThat(inFlight()).containsExactly(1, RaftLimits.ENTRY_RECORDS_MAX);
+    finish();
+    assertThat(inFlight())
+        .containsExactly(RaftLimits.ENTRY_RECORDS_MAX, RaftLimits.ENTRY_RECORDS_MAX);
+  }
+
+  @Test
+  void aLargeRecordDoesNotWaitEither() {
+    propose(1);
     var _ = commit.submit(new byte[RaftLimits.RECORD_BYTES_MAX], 1);
-    assertThat(inFlight()).containsExactly(1);
+    assertThat(inFlight()).containsExactly(1, 1);
   }
 
   @Test
-  void anEntryLingersForManyWriters() {
-    serve(64);
-    propose(31);
-    assertThat(inFlight()).isEmpty();
+  void aWaitingProposalIsRefusedWhenLeadershipIsLost() {
     propose(1);
-    assertThat(inFlight()).containsExactly(32);
-  }
-
-  @Test
-  void aFullEntryDoesNotLinger() {
-    serve(RaftLimits.ENTRY_RECORDS_MAX * 3);
-    assertThat(inFlight())
-        .containsExactly(RaftLimits.ENTRY_RECORDS_MAX, RaftLimits.ENTRY_RECORDS_MAX);
-    propose(RaftLimits.ENTRY_RECORDS_MAX);
-    finish();
-    assertThat(inFlight())
-        .containsExactly(RaftLimits.ENTRY_RECORDS_MAX, RaftLimits.ENTRY_RECORDS_MAX);
-  }
-
-  @Test
-  void steadyProposalsStopLingeringAfterAStall() {
-    serve(64);
-    for (int i = 0; i < 200; i++) {
-      propose(1);
-      if (!entries.isEmpty()) {
-        propose(1); // Comes while the entry is stored.
-        finish();
-      }
-    }
-    while (!entries.isEmpty()) {
-      finish();
-    }
-    propose(1);
-    assertThat(inFlight()).containsExactly(1);
-  }
-
-  @Test
-  void lingeringEndsWhenTheWritersHaveGone() {
-    serve(64);
-    propose(1);
-    timers.remove().run();
-    assertThat(inFlight()).containsExactly(1);
-    finish();
-    propose(1);
-    assertThat(inFlight()).containsExactly(1);
-  }
-
-  @Test
-  void aTrickleOfProposalsCannotHoldAnEntryBack() {
-    serve(1_000);
-    propose(1);
-    for (int i = 0; i < RaftLimits.LINGERS_MAX; i++) {
-      assertThat(inFlight()).isEmpty();
-      propose(1);
-      timers.remove().run();
-    }
-    assertThat(inFlight()).containsExactly(RaftLimits.LINGERS_MAX + 1);
-  }
-
-  @Test
-  void aLingeringProposalIsRefusedWhenLeadershipIsLost() {
-    serve(64);
     var answer = commit.submit(new byte[1], 1);
     readiness = GroupCommit.Readiness.NOT_LEADER;
-    timers.remove().run();
+    finish();
     assertThat(answer.exceptionNow()).isInstanceOf(RaftException.NotLeader.class);
     assertThat(inFlight()).isEmpty();
-  }
-
-  /// Commits an entry with this many proposals.
-  private void serve(int writers) {
-    readiness = GroupCommit.Readiness.SOON;
-    propose(writers);
-    readiness = GroupCommit.Readiness.READY;
-    commit.drain();
-    finish();
   }
 
   private void propose(int count) {

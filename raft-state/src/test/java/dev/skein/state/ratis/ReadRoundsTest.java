@@ -25,7 +25,9 @@ final class ReadRoundsTest {
   private final Map<String, CompletableFuture<Long>> questions = new HashMap<>();
   private int asked;
   private final Queue<Runnable> completions = new ArrayDeque<>();
-  private final ReadRounds rounds = new ReadRounds(() -> leading, this::ask, completions::add);
+  private final Queue<Runnable> timers = new ArrayDeque<>();
+  private final ReadRounds rounds =
+      new ReadRounds(() -> leading, this::ask, completions::add, timers::add);
 
   private static Leading leading(String... configurations) {
     return new Leading(TERM, "m1", Stream.of(configurations).map(ReadRoundsTest::members).toList());
@@ -144,6 +146,7 @@ final class ReadRoundsTest {
     answer("m2", TERM);
     assertThat(first).isCompletedWithValue(true);
     assertThat(List.of(second, third)).noneMatch(CompletableFuture::isDone);
+    timers.remove().run();
     assertThat(asked).isEqualTo(4);
     answer("m2", TERM + 1);
     answer("m3", TERM + 1);
@@ -151,8 +154,31 @@ final class ReadRoundsTest {
     assertThat(third).isCompletedWithValue(false);
 
     CompletableFuture<Boolean> later = rounds.confirm();
+    timers.remove().run();
     answer("m3", TERM);
     assertThat(later).isCompletedWithValue(true);
+  }
+
+  @Test
+  void theOtherMembersAreAskedOnlyIfTheLastMajorityIsSlow() {
+    var _ = rounds.confirm();
+    answer("m3", TERM);
+    questions.clear();
+
+    CompletableFuture<Boolean> quick = rounds.confirm();
+    answer("m3", TERM);
+    timers.remove().run();
+    assertThat(quick).isCompletedWithValue(true);
+    assertThat(questions).containsOnlyKeys("m3");
+
+    CompletableFuture<Boolean> slow = rounds.confirm();
+    timers.remove().run();
+    answer("m2", TERM);
+    assertThat(slow).isCompletedWithValue(true);
+
+    questions.clear();
+    var _ = rounds.confirm();
+    assertThat(questions).containsOnlyKeys("m2");
   }
 
   @Test
@@ -163,7 +189,8 @@ final class ReadRoundsTest {
             member -> {
               throw new IllegalArgumentException("no such host");
             },
-            completions::add);
+            completions::add,
+            timers::add);
     for (int i = 0; i < 2; i++) {
       CompletableFuture<Boolean> read = mute.confirm();
       complete();

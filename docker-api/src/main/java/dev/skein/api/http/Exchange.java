@@ -26,6 +26,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -126,8 +127,11 @@ final class Exchange implements Runnable {
           send(answer, Map.of(Response.INDEX_HEADER, Long.toString(index)));
       case Response.Json json ->
           sendWhole(json.status(), "application/json", json.body() + "\n", headers);
-      case Response.Text text ->
-          sendWhole(text.status(), "text/plain; charset=utf-8", text.body(), text.headers());
+      case Response.Text text -> {
+        var all = new HashMap<>(headers);
+        all.putAll(text.headers());
+        sendWhole(text.status(), "text/plain; charset=utf-8", text.body(), all);
+      }
       case Response.Empty empty -> sendWhole(empty.status(), "", "", headers);
       case Response.Stream stream -> sendStream(stream);
       case Response.Upgraded upgraded -> upgrade(upgraded);
@@ -151,9 +155,17 @@ final class Exchange implements Runnable {
       response.headers().set(CONTENT_LENGTH, bytes.length);
     }
     addCommonHeaders(response);
-    var written = channel.writeAndFlush(response);
-    closeUnlessTaken(written, server.limits().writeTimeout());
-    written.addListener(ignored -> finished(written));
+    // One task, because each step from this thread would wake the event loop.
+    channel
+        .eventLoop()
+        .execute(
+            () -> {
+              var written = channel.writeAndFlush(response);
+              if (!written.isDone()) {
+                closeUnlessTaken(written, server.limits().writeTimeout());
+              }
+              written.addListener(ignored -> finished(written));
+            });
   }
 
   private void closeUnlessTaken(ChannelFuture written, Duration timeout) {

@@ -155,11 +155,12 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   private GetResponse found(ClusterState state, GetRequest request) throws Rejection {
-    var view = new ObjectView(state, peers.get());
+    var view = new ObjectView(state);
     var object = Object.newBuilder();
     var response = GetResponse.newBuilder();
     switch (request.getKind()) {
-      case OBJECT_KIND_NODE -> object.setNode(view.node(Lookup.node(state, request.getRef())));
+      case OBJECT_KIND_NODE ->
+          object.setNode(ObjectView.node(Lookup.node(state, request.getRef()), peers.get()));
       case OBJECT_KIND_SERVICE ->
           object.setService(ObjectView.service(Lookup.service(state, request.getRef())));
       case OBJECT_KIND_TASK -> {
@@ -204,8 +205,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void list(ListRequest request, StreamObserver<ListResponse> observer) {
     var stream = new ServerStream<>(observer, () -> {});
-    stream(
-        stream, () -> Listing.send(Answer.await(store.read()), request, peers.get(), stream::send));
+    stream(stream, () -> Listing.send(Answer.await(store.read()), request, peers, stream::send));
   }
 
   @Override

@@ -13,6 +13,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.List;
+import java.util.function.Supplier;
 
 /// Answers a list request in pages that each fit into a message.
 public final class Listing {
@@ -35,9 +36,9 @@ public final class Listing {
   private int pageBytes;
   private boolean sent;
 
-  private Listing(ClusterState state, List<PeerStatus> peers, Pages pages) {
+  private Listing(ClusterState state, Pages pages) {
     this.state = state;
-    this.view = new ObjectView(state, peers);
+    this.view = new ObjectView(state);
     this.pages = pages;
     this.page = newPage();
   }
@@ -46,20 +47,22 @@ public final class Listing {
   ///
   /// @throws Rejection for an invalid kind or filter
   public static void send(
-      ClusterState state, ListRequest request, List<PeerStatus> peers, Pages pages)
+      ClusterState state, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
       throws Rejection, InterruptedException {
-    var listing = new Listing(state, peers, pages);
-    listing.list(request);
+    var listing = new Listing(state, pages);
+    listing.list(request, peers);
     listing.flush(true);
   }
 
-  private void list(ListRequest request) throws Rejection, InterruptedException {
+  private void list(ListRequest request, Supplier<List<PeerStatus>> peers)
+      throws Rejection, InterruptedException {
     switch (request.getKind()) {
       case OBJECT_KIND_NODE -> {
         var chosen = ObjectFilter.nodes(request.getFiltersList());
+        var managers = peers.get();
         for (var node : state.nodes().values()) {
           if (chosen.test(node)) {
-            add(Object.newBuilder().setNode(view.node(node)).build());
+            add(Object.newBuilder().setNode(ObjectView.node(node, managers)).build());
           }
         }
       }

@@ -8,7 +8,6 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Object;
@@ -22,41 +21,36 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Revisions;
 import dev.skein.state.ratis.PeerStatus;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
 public final class ObjectView {
   private final ClusterState state;
-  private final Map<String, PeerStatus> peers = new HashMap<>();
   private final WaitReasons waitReasons;
 
-  public ObjectView(ClusterState state, List<PeerStatus> peers) {
+  public ObjectView(ClusterState state) {
     this.state = state;
     this.waitReasons = new WaitReasons(state);
-    for (var peer : peers) {
-      this.peers.put(peer.member().id(), peer);
-    }
   }
 
   /// Adds the manager's leadership and reachability, as the leader sees them.
-  public Node node(Node node) {
+  public static Node node(Node node, List<PeerStatus> peers) {
     if (!node.hasManagerStatus()) {
       return node;
     }
-    var peer = peers.get(node.getManagerStatus().getRaftId());
+    var id = node.getManagerStatus().getRaftId();
+    var peer = peers.stream().filter(each -> each.member().id().equals(id)).findAny().orElse(null);
     return node.toBuilder()
         .setManagerStatus(
             node.getManagerStatus().toBuilder()
                 .setLeader(peer != null && peer.leader())
-                .setReachability(reachability(node.getManagerStatus())))
+                .setReachability(reachability(peer)))
         .build();
   }
 
-  private Reachability reachability(ManagerStatus status) {
-    var peer = peers.get(status.getRaftId());
+  private static Reachability reachability(@Nullable PeerStatus peer) {
     var reachable = peer == null ? null : peer.reachable();
     if (reachable == null) {
       return Reachability.REACHABILITY_UNKNOWN;

@@ -160,7 +160,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(STATE, request.build(), List.of(), pages::add);
+    Listing.send(STATE, request.build(), List::of, pages::add);
     var agent = pages.getFirst().getServiceStatuses(0);
     assertThat(agent.getRunningTasks()).isEqualTo(1);
     assertThat(agent.getDesiredTasks()).isEqualTo(1);
@@ -184,7 +184,7 @@ class ObjectFilterTest {
     var request =
         ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_SERVICE).setWithStatus(true);
     var pages = new ArrayList<ListResponse>();
-    Listing.send(store.state(), request.build(), List.of(), pages::add);
+    Listing.send(store.state(), request.build(), List::of, pages::add);
     assertThat(pages.getFirst().getServiceStatuses(0).getRunningTasks()).isZero();
     var web = pages.getFirst().getServiceStatuses(1);
     assertThat(web.getRunningTasks()).isEqualTo(1);
@@ -233,7 +233,7 @@ class ObjectFilterTest {
       }
     }
     var pages = new ArrayList<ListResponse>();
-    Listing.send(state, request.build(), List.of(), pages::add);
+    Listing.send(state, request.build(), List::of, pages::add);
     return pages;
   }
 

@@ -18,11 +18,6 @@ public final class Figures {
   /// The smallest value that `percent` of the values do not exceed.
   public static double percentile(List<Double> values, double percent) {
     var sorted = values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
-    return percentile(sorted, percent);
-  }
-
-  /// Like the other method, for values that are already sorted.
-  public static double percentile(double[] sorted, double percent) {
     var rank = (int) Math.ceil(percent / 100 * sorted.length);
     return sorted[Math.clamp(rank - 1, 0, sorted.length - 1)];
   }

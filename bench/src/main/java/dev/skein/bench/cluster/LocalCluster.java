@@ -85,15 +85,6 @@ public final class LocalCluster implements AutoCloseable {
     return List.copyOf(nodes);
   }
 
-  /// The process ids of all daemons, which must run.
-  public List<Long> processes() throws IOException {
-    var pids = new ArrayList<Long>();
-    for (var node : nodes) {
-      pids.add(node.process().orElseThrow().pid());
-    }
-    return pids;
-  }
-
   /// The nodes that started as managers.
   public List<DevNode> managers() {
     return nodes.stream().filter(DevNode::isManager).toList();

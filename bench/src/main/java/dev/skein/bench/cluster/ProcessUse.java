@@ -7,6 +7,12 @@ import java.util.List;
 
 /// A process's use of processor and memory, from the kernel.
 public final class ProcessUse {
+  /// The memory that no file backs, so that the kernel can't drop it.
+  public static final String ANONYMOUS = "Anonymous";
+
+  /// The proportional set size: all pages in memory, each divided among the processes that map it.
+  public static final String PROPORTIONAL = "Pss";
+
   /// `USER_HZ`, which Linux fixes at 100 for `/proc`.
   private static final double TICKS_PER_SECOND = 100;
 
@@ -20,14 +26,11 @@ public final class ProcessUse {
     return (Long.parseLong(fields.get(11)) + Long.parseLong(fields.get(12))) / TICKS_PER_SECOND;
   }
 
-  /// Resident memory of a running process in bytes.
-  public static long residentBytes(long pid) throws IOException {
-    return bytes(pid, "VmRSS");
-  }
-
-  /// A size in the process's `status` file, for example `RssAnon`.
+  /// A measure of memory, in the process's `smaps_rollup` file.
+  ///
+  /// @param field [#ANONYMOUS] or [#PROPORTIONAL]
   public static long bytes(long pid, String field) throws IOException {
-    for (var line : Files.readAllLines(Path.of("/proc", Long.toString(pid), "status"))) {
+    for (var line : Files.readAllLines(Path.of("/proc", Long.toString(pid), "smaps_rollup"))) {
       if (line.startsWith(field + ":")) {
         return Long.parseLong(line.replaceAll("[^0-9]", "")) * 1024;
       }

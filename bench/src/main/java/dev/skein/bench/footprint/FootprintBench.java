@@ -12,8 +12,9 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.concurrent.TimeUnit;
 
-/// Measures the daemons of three managers and two workers with 20 replicas: resident memory after
-/// 500 writes and again after idle minutes, and processor time in the last of those minutes.
+/// Measures the daemons of three managers and two workers with 20 replicas: anonymous memory and
+/// proportional set size after 500 writes and again after idle minutes, and processor time in the
+/// last of those minutes.
 ///
 /// Argument: idle minutes (10).
 @RealTime
@@ -93,7 +94,10 @@ public final class FootprintBench {
   }
 
   private static String memory(DevNode node) throws IOException {
-    return "%.0f MB resident".formatted(ProcessUse.residentBytes(pid(node)) / 1e6);
+    return "%.0f MB anonymous, %.0f MB proportional"
+        .formatted(
+            ProcessUse.bytes(pid(node), ProcessUse.ANONYMOUS) / 1e6,
+            ProcessUse.bytes(pid(node), ProcessUse.PROPORTIONAL) / 1e6);
   }
 
   private static long pid(DevNode node) throws IOException {

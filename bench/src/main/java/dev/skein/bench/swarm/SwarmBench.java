@@ -2,6 +2,7 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.bench.cluster.ProcessUse;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.worker.sandbox.Layers;
@@ -142,11 +143,11 @@ public final class SwarmBench {
       note("scale %d to %d, ms".formatted(from, 3 * from), service.scale(3 * from));
       rest();
       note("scale %d to %d, ms".formatted(3 * from, 6 * from), service.scale(6 * from));
-      memory("at once", DAEMON, "VmRSS");
+      memory("at once, anonymous", DAEMON, ProcessUse.ANONYMOUS);
       LockSupport.parkNanos(IDLE.toNanos());
-      memory("idle", DAEMON, "VmRSS");
-      memory("idle, anonymous", DAEMON, "RssAnon");
-      memory("idle, with containerd", DAEMON + "|containerd", "VmRSS");
+      memory("idle, anonymous", DAEMON, ProcessUse.ANONYMOUS);
+      memory("idle, proportional", DAEMON, ProcessUse.PROPORTIONAL);
+      memory("with containerd, proportional", DAEMON + "|containerd", ProcessUse.PROPORTIONAL);
     }
   }
 

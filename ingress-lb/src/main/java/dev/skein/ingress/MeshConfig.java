@@ -10,7 +10,6 @@ import java.util.Objects;
 /// @param everyAddress whether to serve ports on all other addresses of the machine too, including
 ///     loopback and the other IP family; false when other nodes share the machine
 /// @param eventLoopThreads 1 to [#EVENT_LOOPS_MAX]
-/// @param preferNative whether to use epoll where it exists; otherwise the JDK's selectors
 /// @param bindRetryMax the longest wait before the next attempt to bind a port
 /// @param descriptorsMax file descriptors for the clients of all ports together; a TCP connection
 ///     takes two, a UDP session one
@@ -20,7 +19,6 @@ public record MeshConfig(
     InetAddress address,
     boolean everyAddress,
     int eventLoopThreads,
-    boolean preferNative,
     Duration bindRetryMax,
     int descriptorsMax,
     Tcp tcp,
@@ -106,7 +104,6 @@ public record MeshConfig(
         address,
         false,
         threads,
-        true,
         Duration.ofSeconds(10),
         Integer.MAX_VALUE,
         Tcp.DEFAULT,
@@ -116,57 +113,35 @@ public record MeshConfig(
   /// A copy that serves ports on every address of the machine, or only on the node's own.
   public MeshConfig withEveryAddress(boolean changed) {
     return new MeshConfig(
-        address, changed, eventLoopThreads, preferNative, bindRetryMax, descriptorsMax, tcp, udp);
+        address, changed, eventLoopThreads, bindRetryMax, descriptorsMax, tcp, udp);
   }
 
   /// A copy with other TCP settings.
   public MeshConfig withTcp(Tcp changed) {
     return new MeshConfig(
-        address,
-        everyAddress,
-        eventLoopThreads,
-        preferNative,
-        bindRetryMax,
-        descriptorsMax,
-        changed,
-        udp);
+        address, everyAddress, eventLoopThreads, bindRetryMax, descriptorsMax, changed, udp);
   }
 
   /// A copy with other UDP settings.
   public MeshConfig withUdp(Udp changed) {
     return new MeshConfig(
-        address,
-        everyAddress,
-        eventLoopThreads,
-        preferNative,
-        bindRetryMax,
-        descriptorsMax,
-        tcp,
-        changed);
+        address, everyAddress, eventLoopThreads, bindRetryMax, descriptorsMax, tcp, changed);
   }
 
   /// A copy with another number of event loop threads.
   public MeshConfig withEventLoopThreads(int changed) {
-    return new MeshConfig(
-        address, everyAddress, changed, preferNative, bindRetryMax, descriptorsMax, tcp, udp);
-  }
-
-  /// A copy that prefers epoll, or doesn't.
-  public MeshConfig withPreferNative(boolean changed) {
-    return new MeshConfig(
-        address, everyAddress, eventLoopThreads, changed, bindRetryMax, descriptorsMax, tcp, udp);
+    return new MeshConfig(address, everyAddress, changed, bindRetryMax, descriptorsMax, tcp, udp);
   }
 
   /// A copy with another longest wait between attempts to bind.
   public MeshConfig withBindRetryMax(Duration changed) {
     return new MeshConfig(
-        address, everyAddress, eventLoopThreads, preferNative, changed, descriptorsMax, tcp, udp);
+        address, everyAddress, eventLoopThreads, changed, descriptorsMax, tcp, udp);
   }
 
   /// A copy with another limit on descriptors.
   public MeshConfig withDescriptorsMax(int changed) {
-    return new MeshConfig(
-        address, everyAddress, eventLoopThreads, preferNative, bindRetryMax, changed, tcp, udp);
+    return new MeshConfig(address, everyAddress, eventLoopThreads, bindRetryMax, changed, tcp, udp);
   }
 
   private static void requirePositive(String name, Duration value) {

@@ -194,9 +194,7 @@ final class Testbed implements AutoCloseable {
   }
 
   private static MeshConfig config(Route route) {
-    return MeshConfig.defaults(InetAddress.ofLiteral(route.host))
-        .withEventLoopThreads(1)
-        .withPreferNative(System.getProperty("mesh.transport", "epoll").equals("epoll"));
+    return MeshConfig.defaults(InetAddress.ofLiteral(route.host)).withEventLoopThreads(1);
   }
 
   private static PublishedPort port(int published, String host, int target) {

@@ -4,11 +4,11 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
-import dev.skein.ingress.socket.Transport;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import io.netty.channel.ManualIoEventLoop;
+import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.util.concurrent.Ticker;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -20,11 +20,10 @@ import java.util.concurrent.TimeUnit;
 /// [#step], on the thread that made it, and its time stands still. A test therefore decides which
 /// bytes the mesh reads together, and no timeout ends an exchange on a busy machine.
 public final class SteppedMesh implements AutoCloseable {
-  private final Transport transport = Transport.choose(true);
   private final Clock clock = new Clock();
   private final ManualIoEventLoop io =
-      new ManualIoEventLoop(null, Thread.currentThread(), transport.ioHandlerFactory(), clock);
-  private final MeshLoop loop = new MeshLoop(io, transport, () -> 0, TimeUnit.SECONDS.toNanos(1));
+      new ManualIoEventLoop(null, Thread.currentThread(), EpollIoHandler.newFactory(), clock);
+  private final MeshLoop loop = new MeshLoop(io, () -> 0);
   private final TcpListener listener;
 
   /// Listens on a free port of the replica's address.

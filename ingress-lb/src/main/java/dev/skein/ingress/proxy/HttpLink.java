@@ -1,6 +1,7 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
+import dev.skein.ingress.socket.StreamSocket;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
@@ -35,7 +36,7 @@ final class HttpLink extends ChannelInboundHandlerAdapter {
     this.channel =
         new PipelineSocket(
             relay.loop,
-            relay.loop.transport.stream(replica.address.getAddress()),
+            StreamSocket.open(replica.address.getAddress()),
             relay.listener.counters.bytesToClients);
   }
 

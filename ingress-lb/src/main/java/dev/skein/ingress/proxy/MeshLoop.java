@@ -1,7 +1,6 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.socket.LoopSocket;
-import dev.skein.ingress.socket.Transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PoolArenaMetric;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -32,9 +31,7 @@ final class MeshLoop {
   private static final int ARENA_ORDER = 7;
 
   final IoEventLoop io;
-  final Transport transport;
   final LongSupplier nanoTime;
-  final ConnectDeadlines deadlines;
 
   /// For bytes that a slow peer has not taken yet. Buffers are freed on the thread that made them.
   final PooledByteBufAllocator allocator =
@@ -49,11 +46,9 @@ final class MeshLoop {
   private @Nullable ByteBuf scratch;
   private boolean watching;
 
-  MeshLoop(IoEventLoop io, Transport transport, LongSupplier nanoTime, long connectTimeoutNanos) {
+  MeshLoop(IoEventLoop io, LongSupplier nanoTime) {
     this.io = io;
-    this.transport = transport;
     this.nanoTime = nanoTime;
-    this.deadlines = new ConnectDeadlines(io, nanoTime, connectTimeoutNanos);
   }
 
   void execute(Runnable task) {

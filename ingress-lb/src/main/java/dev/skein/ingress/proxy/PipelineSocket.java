@@ -56,7 +56,6 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
     unsafe().register(loop.io, newPromise());
     try {
       connected = peer == null || socket.connect(peer);
-      updateInterest();
       socket.register(loop.io, this);
       if (connected) {
         pipeline().fireChannelActive();
@@ -126,7 +125,6 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
       if (mayRead()) {
         readOnce();
       }
-      updateInterest();
     } catch (IOException e) {
       pipeline().fireExceptionCaught(e);
     }
@@ -154,7 +152,6 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
 
   @Override
   protected void doBeginRead() {
-    updateInterest();
     if (mayRead() && !readQueued) {
       // An edge-triggered socket does not announce the remaining bytes again.
       readQueued = true;
@@ -184,13 +181,6 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
       }
       blocked = bytes.isReadable();
       queue.removeBytes(bytes.readerIndex());
-    }
-    updateInterest();
-  }
-
-  private void updateInterest() {
-    if (open) {
-      socket.interest(!connected, connected && !inputEnded && config.isAutoRead(), blocked);
     }
   }
 

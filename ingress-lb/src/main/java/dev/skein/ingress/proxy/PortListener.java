@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// One published port on this node, bound or waiting to be.
-abstract sealed class PortListener permits TcpListener, UdpListener, KernelPort {
+abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPort {
   private static final Logger log = LoggerFactory.getLogger(PortListener.class);
   private static final long WARN_NANOS_MIN = 1_000_000_000;
   private static final long BIND_RETRY_FIRST_NANOS = 200_000_000;

@@ -8,8 +8,10 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
-import dev.skein.ingress.socket.Transport;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.epoll.Epoll;
+import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -36,7 +38,6 @@ public final class ProxyMesh implements IngressMesh {
 
   private final MeshConfig config;
   private final LongSupplier nanoTime;
-  private final Transport transport;
   private final DescriptorBudget descriptors;
 
   // All guarded by this.
@@ -57,13 +58,7 @@ public final class ProxyMesh implements IngressMesh {
   public ProxyMesh(MeshConfig config, LongSupplier nanoTime) {
     this.config = config;
     this.nanoTime = nanoTime;
-    this.transport = Transport.choose(config.preferNative());
     this.descriptors = new DescriptorBudget(config.descriptorsMax());
-  }
-
-  /// The kernel interface that this mesh uses.
-  public Transport transport() {
-    return transport;
   }
 
   @Override
@@ -174,16 +169,36 @@ public final class ProxyMesh implements IngressMesh {
       startLoops();
     }
     var loop = loops.get(turn++ % loops.size());
-    var listener =
-        switch (port.protocol()) {
-          case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP ->
-              new TcpListener(
-                  port, config, loop, loops, descriptors, service -> waiting.accept(service));
-          case PROTOCOL_UDP -> new UdpListener(port, config, loop, descriptors);
-          case PROTOCOL_SCTP, UNRECOGNIZED -> new KernelPort(port, config, loop, descriptors);
-        };
+    var listener = listener(port, loop);
     listener.pool.avoid(lost);
     return listener;
+  }
+
+  private PortListener listener(PublishedPort port, MeshLoop loop) {
+    if (!Epoll.isAvailable()) {
+      return new UnservedPort(port, config, loop, descriptors, noEpoll(port.key()));
+    }
+    return switch (port.protocol()) {
+      case PROTOCOL_SCTP, UNRECOGNIZED ->
+          new UnservedPort(port, config, loop, descriptors, kernelOnly(port.key()));
+      case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP ->
+          new TcpListener(
+              port, config, loop, loops, descriptors, service -> waiting.accept(service));
+      case PROTOCOL_UDP -> new UdpListener(port, config, loop, descriptors);
+    };
+  }
+
+  private static String kernelOnly(PortKey port) {
+    return "only the kernel's mesh carries "
+        + port.protocolName()
+        + ": it needs root, nftables, conntrack and a node with an IPv4 network of its own (locally"
+        + " \"skein dev up --isolated\")";
+  }
+
+  private static String noEpoll(PortKey port) {
+    return "port %s cannot be served, because Netty's epoll library can't be loaded (%s); it needs"
+        .concat(" x86-64 or ARM64, and a /tmp or data root that is not mounted noexec")
+        .formatted(port, Epoll.unavailabilityCause());
   }
 
   private void startLoops() {
@@ -191,12 +206,11 @@ public final class ProxyMesh implements IngressMesh {
         new MultiThreadIoEventLoopGroup(
             config.eventLoopThreads(),
             new DefaultThreadFactory("skein-mesh", true),
-            transport.ioHandlerFactory());
+            // Without epoll the loops have no sockets, and only run tasks.
+            Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
     var made = new ArrayList<MeshLoop>();
     for (int i = 0; i < config.eventLoopThreads(); i++) {
-      made.add(
-          new MeshLoop(
-              started.next(), transport, nanoTime, config.tcp().connectTimeout().toNanos()));
+      made.add(new MeshLoop(started.next(), nanoTime));
     }
     group = started;
     loops = List.copyOf(made);

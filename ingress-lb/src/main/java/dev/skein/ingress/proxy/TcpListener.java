@@ -62,7 +62,7 @@ final class TcpListener extends PortListener {
   void bind() throws IOException {
     try {
       var opened =
-          loop.transport.listen(
+          StreamServer.listen(
               config.everyAddress()
                   ? new InetSocketAddress(key.port())
                   : new InetSocketAddress(config.address(), key.port()),

@@ -23,7 +23,6 @@ record TcpPump(TcpRelay relay, RelaySide client, RelaySide server) {
     if (!relay.isClosed()) {
       pump(side, peer);
     }
-    updateInterest();
   }
 
   /// Writes the pending bytes of `to`, then reads on from the other side.
@@ -88,7 +87,6 @@ record TcpPump(TcpRelay relay, RelaySide client, RelaySide server) {
     from.resuming = false;
     if (!relay.isClosed()) {
       pump(from, to);
-      updateInterest();
     }
   }
 
@@ -128,15 +126,6 @@ record TcpPump(TcpRelay relay, RelaySide client, RelaySide server) {
       to.socket.shutdownOutput();
     } catch (IOException e) {
       relay.close(true);
-    }
-  }
-
-  private void updateInterest() {
-    if (!relay.isClosed()) {
-      client.socket.interest(
-          false, !client.ended && server.pending == null, client.pending != null);
-      server.socket.interest(
-          false, !server.ended && client.pending == null, server.pending != null);
     }
   }
 }

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -33,11 +34,6 @@ final class TcpRelay implements Session {
 
   final MeshLoop loop;
 
-  // The links of ConnectDeadlines, used while connecting.
-  long deadlineNanos;
-  @Nullable TcpRelay earlier;
-  @Nullable TcpRelay later;
-
   private final TcpListener listener;
   private final RelaySide client;
   private final @Nullable Origin origin;
@@ -45,6 +41,10 @@ final class TcpRelay implements Session {
   private @Nullable RelaySide server;
   private @Nullable TcpPump pump;
   private @Nullable Replica replica;
+
+  /// Ends the current attempt to connect.
+  private @Nullable Future<?> deadline;
+
   private State state = State.HELD;
   private List<Replica> tried = List.of();
   private boolean leaving;
@@ -81,7 +81,6 @@ final class TcpRelay implements Session {
             return;
           }
           if (state == State.CONNECTING) {
-            loop.deadlines.remove(this);
             dropAttempt();
             connectRound();
           } else {
@@ -146,7 +145,7 @@ final class TcpRelay implements Session {
     close(true);
   }
 
-  void connectTimedOut() {
+  private void connectNext() {
     attemptFailed();
     connectRound();
   }
@@ -173,7 +172,7 @@ final class TcpRelay implements Session {
       side =
           new RelaySide(
               this,
-              loop.transport.stream(target.address.getAddress()),
+              StreamSocket.open(target.address.getAddress()),
               listener.counters.bytesToClients);
     } catch (IOException | RuntimeException e) {
       // Probably out of descriptors: no replica is to blame, and none can be reached now.
@@ -185,13 +184,13 @@ final class TcpRelay implements Session {
     server = side;
     try {
       boolean connected = side.socket.connect(target.address);
-      side.socket.interest(!connected, false, false);
       side.socket.register(loop.io, side);
       if (connected) {
         relay(target, side);
       } else {
         state = State.CONNECTING;
-        loop.deadlines.add(this);
+        long timeout = listener.config.tcp().connectTimeout().toNanos();
+        deadline = loop.io.schedule(this::connectNext, timeout, TimeUnit.NANOSECONDS);
       }
       return true;
     } catch (IOException e) {
@@ -206,12 +205,10 @@ final class TcpRelay implements Session {
         return;
       }
     } catch (IOException e) {
-      loop.deadlines.remove(this);
-      attemptFailed();
-      connectRound();
+      connectNext();
       return;
     }
-    loop.deadlines.remove(this);
+    cancelDeadline();
     var target = replica;
     if (target != null) {
       relay(target, side);
@@ -228,7 +225,15 @@ final class TcpRelay implements Session {
     dropAttempt();
   }
 
+  private void cancelDeadline() {
+    if (deadline != null) {
+      deadline.cancel(false);
+      deadline = null;
+    }
+  }
+
   private void dropAttempt() {
+    cancelDeadline();
     var dropped = replica;
     if (dropped != null) {
       replica = null;
@@ -282,9 +287,7 @@ final class TcpRelay implements Session {
     if (state == State.CLOSED) {
       return;
     }
-    if (state == State.CONNECTING) {
-      loop.deadlines.remove(this);
-    }
+    cancelDeadline();
     state = State.CLOSED;
     if (leaving) {
       loop.leaving.remove(this);

@@ -29,7 +29,7 @@ final class UdpBinding {
 
   static UdpBinding open(UdpListener listener, InetAddress address) throws IOException {
     var at = new InetSocketAddress(address, listener.key.port());
-    var binding = new UdpBinding(listener, listener.loop.transport.packets(at));
+    var binding = new UdpBinding(listener, PacketSocket.bind(at));
     listener.descriptors.take(1);
     try {
       binding.socket.register(listener.loop.io, binding::receive);

@@ -113,8 +113,8 @@ final class UdpSession implements Session {
       replica = next;
       PacketSocket opened;
       try {
-        opened = listener.loop.transport.packetsTo(next.address);
-      } catch (IOException | RuntimeException e) {
+        opened = PacketSocket.open(next.address);
+      } catch (RuntimeException e) {
         // Probably out of descriptors: the replica is not to blame.
         listener.warn("no socket for a session to " + next, e);
         tried.add(next);

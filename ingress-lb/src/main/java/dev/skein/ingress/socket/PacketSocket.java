@@ -2,75 +2,87 @@ package dev.skein.ingress.socket;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.IoEventLoop;
-import io.netty.channel.IoHandle;
-import io.netty.channel.IoRegistration;
+import io.netty.channel.epoll.EpollIoOps;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import org.jspecify.annotations.Nullable;
 
-/// A non-blocking UDP socket, confined to its event loop's thread.
+/// A UDP socket, level-triggered.
 ///
 /// Replaces Netty's channels, which drop empty datagrams both ways. Datagrams that the kernel has
 /// no room for are dropped.
-public abstract sealed class PacketSocket implements LoopSocket
-    permits EpollPacketSocket, NioPacketSocket {
-  private @Nullable Runnable readable;
-  private @Nullable IoRegistration registration;
-  private boolean closing;
+public final class PacketSocket extends LoopSocket {
+  private PacketSocket(InetSocket socket) {
+    super(socket);
+  }
+
+  /// Opens a socket that can be connected to `peer`.
+  public static PacketSocket open(InetSocketAddress peer) {
+    return new PacketSocket(InetSocket.openPacket(peer.getAddress()));
+  }
+
+  /// Opens a socket that receives the datagrams for `address`.
+  public static PacketSocket bind(InetSocketAddress address) throws IOException {
+    var socket = InetSocket.openPacket(address.getAddress());
+    try {
+      socket.bind(address);
+    } catch (IOException e) {
+      socket.close();
+      throw e;
+    }
+    return new PacketSocket(socket);
+  }
 
   /// Calls `listener` from now on while there is a datagram or an error to receive.
-  public final void register(IoEventLoop loop, Runnable listener) throws IOException {
-    readable = listener;
-    registration = Transport.register(loop, handle());
-    armed(registration);
+  public void register(IoEventLoop loop, Runnable listener) throws IOException {
+    arm(loop, EpollIoOps.EPOLLIN, _ -> listener.run());
   }
 
   /// Restricts the socket to this peer, in both directions.
-  public abstract void connect(InetSocketAddress peer) throws IOException;
+  public void connect(InetSocketAddress peer) throws IOException {
+    socket.connect(peer);
+  }
 
   /// Reads one datagram and returns its sender, or null when there is none now.
   ///
   /// @throws IOException when the peer of a connected socket can't be reached
-  public abstract @Nullable InetSocketAddress receive(ByteBuf into) throws IOException;
+  public @Nullable InetSocketAddress receive(ByteBuf into) throws IOException {
+    int start = into.writerIndex();
+    int end = start + into.writableBytes();
+    var from =
+        into.hasMemoryAddress()
+            ? socket.recvFromAddress(into.memoryAddress(), start, end)
+            : socket.recvFrom(into.nioBuffer(0, into.capacity()), start, end);
+    if (from != null) {
+      into.writerIndex(start + from.receivedAmount());
+    }
+    return from;
+  }
 
   /// Sends all readable bytes as one datagram to the peer that the socket is connected to.
   ///
   /// @throws IOException when the peer can't be reached
-  public abstract void send(ByteBuf datagram) throws IOException;
+  public void send(ByteBuf datagram) throws IOException {
+    int start = datagram.readerIndex();
+    int end = datagram.writerIndex();
+    if (datagram.hasMemoryAddress()) {
+      socket.sendAddress(datagram.memoryAddress(), start, end);
+    } else {
+      socket.send(datagram.nioBuffer(0, datagram.capacity()), start, end);
+    }
+  }
 
   /// Sends all readable bytes as one datagram.
   ///
   /// @throws IOException when there is no route to the address
-  public abstract void send(ByteBuf datagram, InetSocketAddress to) throws IOException;
-
-  abstract IoHandle handle();
-
-  abstract void armed(IoRegistration with);
-
-  abstract void closeNow() throws IOException;
-
-  @Override
-  public final boolean beginClose() {
-    boolean first = !closing;
-    closing = true;
-    return first;
-  }
-
-  @Override
-  public final void dispose() throws IOException {
-    closing = true;
-    try {
-      closeNow();
-    } finally {
-      if (registration != null) {
-        registration.cancel();
-      }
-    }
-  }
-
-  final void deliver() {
-    if (!closing && readable != null) {
-      readable.run();
+  public void send(ByteBuf datagram, InetSocketAddress to) throws IOException {
+    int start = datagram.readerIndex();
+    int end = datagram.writerIndex();
+    if (datagram.hasMemoryAddress()) {
+      socket.sendToAddress(datagram.memoryAddress(), start, end, to.getAddress(), to.getPort());
+    } else {
+      socket.sendTo(
+          datagram.nioBuffer(0, datagram.capacity()), start, end, to.getAddress(), to.getPort());
     }
   }
 }

@@ -1,46 +1,50 @@
 package dev.skein.ingress.socket;
 
 import io.netty.channel.IoEventLoop;
-import io.netty.channel.IoHandle;
-import io.netty.channel.IoRegistration;
+import io.netty.channel.epoll.EpollIoOps;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import org.jspecify.annotations.Nullable;
 
-/// A listening TCP socket, confined to its event loop's thread.
-public abstract sealed class StreamServer permits EpollStreamServer, NioStreamServer {
-  private @Nullable Runnable acceptable;
-  private @Nullable IoRegistration registration;
+/// A listening TCP socket, edge-triggered: accept until none is left, or call again.
+public final class StreamServer extends LoopSocket {
+  private static final EpollIoOps ARMED = EpollIoOps.EPOLLIN.with(EpollIoOps.EPOLLET);
+
+  /// Room for the peer's address as Netty encodes it: length, address, scope and port.
+  private static final int ADDRESS_BYTES = 26;
+
+  private final byte[] peer = new byte[ADDRESS_BYTES];
+
+  private StreamServer(InetSocket socket) {
+    super(socket);
+  }
+
+  /// Opens the socket. Its connections have TCP_NODELAY and SO_KEEPALIVE.
+  public static StreamServer listen(InetSocketAddress address, int backlog) throws IOException {
+    var socket = InetSocket.open(address.getAddress());
+    try {
+      // Otherwise connections in TIME_WAIT would keep a restarted daemon from its ports.
+      socket.setReuseAddress(true);
+      // Accepted sockets inherit these two on Linux.
+      socket.setTcpNoDelay(true);
+      socket.setKeepAlive(true);
+      socket.bind(address);
+      socket.listen(backlog);
+    } catch (IOException e) {
+      socket.close();
+      throw e;
+    }
+    return new StreamServer(socket);
+  }
 
   /// Calls `listener` from now on when there may be connections to accept.
-  public final void register(IoEventLoop loop, Runnable listener) throws IOException {
-    acceptable = listener;
-    registration = Transport.register(loop, handle());
-    armed(registration);
+  public void register(IoEventLoop loop, Runnable listener) throws IOException {
+    arm(loop, ARMED, _ -> listener.run());
   }
 
   /// The next connection, or null when there is none now.
-  public abstract @Nullable StreamSocket accept() throws IOException;
-
-  abstract IoHandle handle();
-
-  abstract void armed(IoRegistration with);
-
-  abstract void closeNow() throws IOException;
-
-  public final void dispose() throws IOException {
-    acceptable = null;
-    try {
-      closeNow();
-    } finally {
-      if (registration != null) {
-        registration.cancel();
-      }
-    }
-  }
-
-  final void deliver() {
-    if (acceptable != null) {
-      acceptable.run();
-    }
+  public @Nullable StreamSocket accept() throws IOException {
+    int fd = socket.accept(peer);
+    return fd < 0 ? null : new StreamSocket(new InetSocket(fd));
   }
 }

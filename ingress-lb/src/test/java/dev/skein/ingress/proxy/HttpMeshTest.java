@@ -31,12 +31,9 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@ParameterizedClass(name = "preferNative={0}")
-@ValueSource(booleans = {true, false})
 class HttpMeshTest {
   private static final InetAddress NODE = InetAddress.ofLiteral("127.0.0.1");
   private static final String GET = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -53,10 +50,10 @@ class HttpMeshTest {
   private final ServerSocket scripted = new ServerSocket(0, 10, NODE);
   private final TestClient client;
 
-  HttpMeshTest(boolean preferNative) throws IOException {
+  HttpMeshTest() throws IOException {
     mesh =
         new ProxyMesh(
-            MeshConfig.defaults(NODE).withEventLoopThreads(1).withPreferNative(preferNative),
+            MeshConfig.defaults(NODE).withEventLoopThreads(1),
             () -> System.nanoTime() + skippedNanos.get());
     mesh.onDrained(drained::add);
     scripted.setSoTimeout(60_000);

@@ -37,27 +37,18 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
 
-@ParameterizedClass(name = "preferNative={0}")
-@ValueSource(booleans = {true, false})
 class TcpMeshTest {
   private static final InetAddress NODE = InetAddress.ofLiteral("127.0.0.2");
 
   private final List<AutoCloseable> opened = new ArrayList<>();
   private final ConcurrentLinkedQueue<String> drained = new ConcurrentLinkedQueue<>();
   private final int port = FreePort.find();
-  private final MeshConfig config;
-
-  TcpMeshTest(boolean preferNative) {
-    config =
-        MeshConfig.defaults(NODE)
-            .withPreferNative(preferNative)
-            .withEventLoopThreads(2)
-            .withBindRetryMax(Duration.ofMillis(200))
-            .withTcp(hold(Duration.ofSeconds(60)));
-  }
+  private final MeshConfig config =
+      MeshConfig.defaults(NODE)
+          .withEventLoopThreads(2)
+          .withBindRetryMax(Duration.ofMillis(200))
+          .withTcp(hold(Duration.ofSeconds(60)));
 
   @AfterEach
   void closeAll() throws Exception {
@@ -185,6 +176,22 @@ class TcpMeshTest {
     assertThat(Duration.ofNanos(System.nanoTime() - start))
         .isGreaterThanOrEqualTo(Duration.ofMillis(290));
     assertThat(mesh.stats().ports().getFirst().refused()).isEqualTo(1);
+  }
+
+  @Test
+  void aClientOfASilentReplicaGetsAnotherAfterTheConnectTimeout() throws IOException {
+    try (var silent = new ServerSocket(0, 1, NODE);
+        // The kernel queues one connection more than the backlog, and then drops SYNs.
+        var _ = new TestClient(NODE, silent.getLocalPort());
+        var _ = new TestClient(NODE, silent.getLocalPort())) {
+      var mesh = mesh(config);
+      var endpoint =
+          new Endpoint(
+              "silent", NODE.getHostAddress(), silent.getLocalPort(), Endpoint.State.READY);
+      apply(mesh, List.of(endpoint, replica("a").ready()));
+      assertThat(List.of(ask(), ask())).containsOnly("a");
+      assertThat(statsOf(mesh, port).retries()).isPositive();
+    }
   }
 
   @Test

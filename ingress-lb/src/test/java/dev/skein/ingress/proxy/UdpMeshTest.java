@@ -28,24 +28,16 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
 
-@ParameterizedClass(name = "preferNative={0}")
-@ValueSource(booleans = {true, false})
 class UdpMeshTest {
   private static final InetAddress NODE = InetAddress.ofLiteral("127.0.0.2");
 
   private final List<AutoCloseable> opened = new ArrayList<>();
   private final ConcurrentLinkedQueue<String> drained = new ConcurrentLinkedQueue<>();
   private final int port = FreePort.find();
-  private final MeshConfig config;
+  private final MeshConfig config = MeshConfig.defaults(NODE);
   /// The mesh's clock, so that no session falls silent because the machine is slow.
   private final AtomicLong nanos = new AtomicLong();
-
-  UdpMeshTest(boolean preferNative) {
-    config = MeshConfig.defaults(NODE).withPreferNative(preferNative);
-  }
 
   @AfterEach
   void closeAll() throws Exception {

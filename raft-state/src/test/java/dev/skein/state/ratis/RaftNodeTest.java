@@ -97,8 +97,8 @@ final class RaftNodeTest {
     try (TestCluster cluster = TestCluster.of(3, root)) {
       int writes = 0;
       for (Member follower : cluster.followers()) {
-        for (int i = 0; i < 8 * Throttle.BURST; i++) {
-          if (i == 6 * Throttle.BURST) {
+        for (int i = 0; i < 60; i++) {
+          if (i == 30) {
             cluster.stop(follower);
           }
           cluster.put("count", Integer.toString(++writes));

@@ -3,8 +3,7 @@
 server_flags='--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow'
 # The heap may grow to the JVM's own limit, a quarter of the machine's (or the cgroup's) memory; IdleMemory
 # shrinks it again. G1, because a pause longer than an election timeout costs a manager its leadership.
-# The free ratios are those of a calm daemon; HeapRoom raises them under load. Without GCTimeRatio, G1 would
-# add hundreds of megabytes whenever its pauses take 1 % of the time.
+# Without GCTimeRatio, G1 would add hundreds of megabytes whenever its pauses take 1 % of the time.
 heap_flags='-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPauseMillis=50 -XX:ParallelGCThreads=2
   -XX:ConcGCThreads=1 -XX:G1PeriodicGCInterval=300000 -XX:+ExplicitGCInvokesConcurrent -XX:+UseCompactObjectHeaders
   -Xms16m -XX:MinHeapFreeRatio=10 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1 -XX:+ExitOnOutOfMemoryError'

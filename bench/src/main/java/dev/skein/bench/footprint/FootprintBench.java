@@ -2,12 +2,12 @@ package dev.skein.bench.footprint;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.ProcessUse;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.MemoryUse;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.concurrent.TimeUnit;
@@ -82,11 +82,11 @@ public final class FootprintBench {
     TimeUnit.MINUTES.sleep(Math.max(0, minutes - 1));
     var before = new HashMap<DevNode, Double>();
     for (var node : cluster.nodes()) {
-      before.put(node, ProcessUse.processorSeconds(pid(node)));
+      before.put(node, processorSeconds(node));
     }
     TimeUnit.MINUTES.sleep(1);
     for (var node : cluster.nodes()) {
-      var used = ProcessUse.processorSeconds(pid(node)) - before.getOrDefault(node, 0.0);
+      var used = processorSeconds(node) - before.getOrDefault(node, 0.0);
       Figures.print(
           role(node, leader) + ", after " + minutes + " idle minutes",
           "%s, %.2f %% of a core".formatted(memory(node), used / 60 * 100));
@@ -94,14 +94,13 @@ public final class FootprintBench {
   }
 
   private static String memory(DevNode node) throws IOException {
+    var memory = new MemoryUse(node.process().orElseThrow().pid());
     return "%.0f MB anonymous, %.0f MB proportional"
-        .formatted(
-            ProcessUse.bytes(pid(node), ProcessUse.ANONYMOUS) / 1e6,
-            ProcessUse.bytes(pid(node), ProcessUse.PROPORTIONAL) / 1e6);
+        .formatted(memory.anonymousBytes() / 1e6, memory.proportionalBytes() / 1e6);
   }
 
-  private static long pid(DevNode node) throws IOException {
-    return node.process().orElseThrow().pid();
+  private static double processorSeconds(DevNode node) throws IOException {
+    return node.process().orElseThrow().info().totalCpuDuration().orElseThrow().toMillis() / 1e3;
   }
 
   private static String role(DevNode node, DevNode leader) {

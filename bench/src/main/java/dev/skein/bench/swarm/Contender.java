@@ -1,7 +1,6 @@
 package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
-import dev.skein.bench.cluster.ProcessUse;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
@@ -10,6 +9,7 @@ import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.MemoryUse;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 
 /// A swarm whose nodes each have their own network namespace and containerd. Skein's and Docker's
 /// differ only in the launcher: all else goes through Docker's API.
@@ -94,8 +95,7 @@ final class Contender implements AutoCloseable {
   /// The memory of a node's daemons, without shims.
   ///
   /// @param programs a regular expression for their names
-  /// @param field see [ProcessUse#bytes]
-  long bytes(DevNode node, String programs, String field) throws IOException {
+  long bytes(DevNode node, String programs, ToLongFunction<MemoryUse> measure) throws IOException {
     var launched = node.process().orElseThrow();
     var processes = new ArrayList<>(launched.descendants().toList());
     processes.add(launched);
@@ -103,7 +103,7 @@ final class Contender implements AutoCloseable {
     var bytes = 0L;
     for (var process : processes) {
       if (process.info().command().orElse("").matches(".*/(" + programs + ")")) {
-        bytes += ProcessUse.bytes(process.pid(), field);
+        bytes += measure.applyAsLong(new MemoryUse(process.pid()));
       }
     }
     return bytes;

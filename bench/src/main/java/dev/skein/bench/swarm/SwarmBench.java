@@ -2,9 +2,9 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.bench.cluster.ProcessUse;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.MemoryUse;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.ToLongFunction;
 
 /// Measures Skein and then a real Docker Swarm with the same calls, settings and images.
 ///
@@ -143,19 +144,20 @@ public final class SwarmBench {
       note("scale %d to %d, ms".formatted(from, 3 * from), service.scale(3 * from));
       rest();
       note("scale %d to %d, ms".formatted(3 * from, 6 * from), service.scale(6 * from));
-      memory("at once, anonymous", DAEMON, ProcessUse.ANONYMOUS);
+      memory("at once, anonymous", DAEMON, MemoryUse::anonymousBytes);
       LockSupport.parkNanos(IDLE.toNanos());
-      memory("idle, anonymous", DAEMON, ProcessUse.ANONYMOUS);
-      memory("idle, proportional", DAEMON, ProcessUse.PROPORTIONAL);
-      memory("with containerd, proportional", DAEMON + "|containerd", ProcessUse.PROPORTIONAL);
+      memory("idle, anonymous", DAEMON, MemoryUse::anonymousBytes);
+      memory("idle, proportional", DAEMON, MemoryUse::proportionalBytes);
+      memory("with containerd, proportional", DAEMON + "|containerd", MemoryUse::proportionalBytes);
     }
   }
 
-  private void memory(String row, String programs, String field) throws IOException {
+  private void memory(String row, String programs, ToLongFunction<MemoryUse> measure)
+      throws IOException {
     for (var node : swarm.nodes()) {
       note(
           "%s %s, MB".formatted(node.isManager() ? "manager" : "worker", row),
-          swarm.bytes(node, programs, field) / 1e6);
+          swarm.bytes(node, programs, measure) / 1e6);
     }
   }
 

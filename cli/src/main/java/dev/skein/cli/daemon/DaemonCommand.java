@@ -130,7 +130,7 @@ public final class DaemonCommand implements CommandProvider {
     try (var _ = Carriers.watch();
         var daemon = new Daemon(options(context, arguments), VersionCommand.version(), die)) {
       var memory = new IdleMemory();
-      while (!context.interrupts().await(IdleMemory.TICK.toNanos())) {
+      while (!context.interrupts().await(IdleMemory.INTERVAL.toNanos())) {
         memory.check();
       }
       MachineShutdown.stopTasksIfDue(daemon, context.interrupts());

@@ -1,7 +1,7 @@
 package dev.skein.node.monitor;
 
 import dev.skein.host.jvm.HeapUse;
-import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.MemoryUse;
 import dev.skein.metrics.Metrics;
 import java.nio.file.Path;
 
@@ -9,7 +9,7 @@ import java.nio.file.Path;
 public final class ProcessMetrics {
   private ProcessMetrics() {}
 
-  /// Reports under Prometheus' standard names; leaves out what the kernel doesn't tell.
+  /// Reports under Prometheus' standard names, where it has one.
   public static void report(Metrics metrics, int openFilesMax) {
     var process = ProcessHandle.current().info();
     process
@@ -26,14 +26,17 @@ public final class ProcessMetrics {
                     "process_cpu_seconds_total",
                     "Processor time of the daemon.",
                     time.toMillis() / 1e3));
-    for (var line : ProcFs.table("self/status")) {
-      if (line.startsWith("VmRSS:")) {
-        metrics.gauge(
-            "process_resident_memory_bytes",
-            "Resident memory of the daemon.",
-            Long.parseLong(line.replaceAll("\\D", "")) << 10);
-      }
-    }
+    var memory = MemoryUse.SELF;
+    metrics.gauge(
+        "process_resident_memory_bytes", "Resident memory of the daemon.", memory.residentBytes());
+    metrics.gauge(
+        "process_anonymous_memory_bytes",
+        "Memory of the daemon that no file backs.",
+        memory.anonymousBytes());
+    metrics.gauge(
+        "process_proportional_memory_bytes",
+        "Proportional set size of the daemon.",
+        memory.proportionalBytes());
     var open = Path.of("/proc/self/fd").toFile().list();
     if (open != null) {
       metrics.gauge("process_open_fds", "Open files of the daemon.", open.length);

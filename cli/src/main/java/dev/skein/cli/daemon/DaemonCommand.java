@@ -16,6 +16,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.host.jvm.Carriers;
 import dev.skein.host.jvm.IdleMemory;
+import dev.skein.host.jvm.NativeLibraries;
 import dev.skein.host.process.Priority;
 import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
@@ -122,6 +123,7 @@ public final class DaemonCommand implements CommandProvider {
       return ExitCode.SUCCESS;
     }
     BoringSsl.install();
+    NativeLibraries.fallBackTo(dataRoot(context, arguments));
     context.interrupts().arm();
     Runnable die = () -> Runtime.getRuntime().halt(ExitCode.FAILURE);
     Thread.setDefaultUncaughtExceptionHandler(

@@ -8,6 +8,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
+import dev.skein.api.operation.Gateway;
 import dev.skein.api.route.RouteTable;
 import dev.skein.api.route.system.MonitorRoutes;
 import io.grpc.Channel;
@@ -59,8 +60,9 @@ public final class ApiServer implements AutoCloseable {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
       if (config.metrics() != null) {
-        monitoring =
-            new HttpServer(ApiLimits.MONITORING, new Router(MonitorRoutes.of(monitor)), Map.of());
+        var checks = new MonitorRoutes(monitor).operations();
+        var routes = new Gateway(node, monitor, clock).routes(checks);
+        monitoring = new HttpServer(ApiLimits.MONITORING, new Router(routes), Map.of());
         monitoring.listenPlain(config.metrics());
       }
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.skein.api.http.Request;
 
 /// Each package keeps to its subject.
 @AnalyzeClasses(packages = "dev.skein.api", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -31,4 +32,13 @@ class ArchitectureTest {
   @ArchTest
   static final ArchRule theManagerIsReachedOnlyByItsControlApi =
       noClasses().should().dependOnClassesThat().resideInAPackage("dev.skein.manager..");
+
+  @ArchTest
+  static final ArchRule theRoutesSeeOnlyWhatTheyDeclareOfARequest =
+      noClasses()
+          .that()
+          .resideInAPackage("dev.skein.api.route..")
+          .should()
+          .dependOnClassesThat()
+          .belongToAnyOf(Request.class);
 }

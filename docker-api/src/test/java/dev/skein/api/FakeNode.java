@@ -3,7 +3,9 @@ package dev.skein.api;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.NodeSupport;
 import dev.skein.api.http.ApiException;
+import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -13,8 +15,10 @@ import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.RemoteManager;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
+import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /// A daemon that is told what it is.
@@ -25,6 +29,7 @@ final class FakeNode implements LocalNode {
   volatile InitRequest lastInit = InitRequest.getDefaultInstance();
   volatile JoinRequest lastJoin = JoinRequest.getDefaultInstance();
   volatile @Nullable ClusterState replica;
+  volatile UserRole role = UserRole.USER_ROLE_ADMIN;
 
   void becomeManager() {
     info =
@@ -47,7 +52,22 @@ final class FakeNode implements LocalNode {
 
   @Override
   public NodeSupport support() {
-    throw ApiException.unavailable("this node has no doctor");
+    return new NodeSupport() {
+      @Override
+      public Diagnosis diagnose() {
+        return Diagnosis.getDefaultInstance();
+      }
+
+      @Override
+      public void bundle(Sink sink) throws IOException, InterruptedException {
+        sink.add(BundleFile.newBuilder().setName("empty").build());
+      }
+    };
+  }
+
+  @Override
+  public UserRole roleOf(String user) {
+    return role;
   }
 
   @Override

@@ -70,9 +70,14 @@ final class HttpClientSocket implements AutoCloseable {
             .formatted(method, uri, body.getBytes(UTF_8).length, body));
   }
 
+  /// Also checks the answer against the OpenAPI document.
   Answer request(String method, String uri, String body) throws IOException {
     sendRequest(method, uri, body);
-    return read(method.equals("HEAD"));
+    var answer = read(method.equals("HEAD"));
+    if (!method.equals("HEAD")) {
+      ApiDocument.check(method, uri, answer);
+    }
+    return answer;
   }
 
   Answer get(String uri) throws IOException {

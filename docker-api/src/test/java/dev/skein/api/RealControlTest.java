@@ -109,8 +109,22 @@ class RealControlTest {
 
   @AfterEach
   void stop() throws Exception {
-    api.close();
-    events.close();
+    try {
+      showEverything();
+    } finally {
+      api.close();
+      events.close();
+    }
+  }
+
+  /// Has the OpenAPI document judge the objects that the test has left.
+  private void showEverything() throws Exception {
+    try (var client = api.connect()) {
+      for (var path :
+          "swarm info nodes services?status=1 tasks networks configs secrets".split(" ", -1)) {
+        assertThat(client.get("/v1.47/" + path).status()).isEqualTo(200);
+      }
+    }
   }
 
   @Test

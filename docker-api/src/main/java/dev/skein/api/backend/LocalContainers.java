@@ -2,7 +2,6 @@ package dev.skein.api.backend;
 
 import com.google.protobuf.Empty;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerRef;
 import dev.skein.proto.v1.ContainersGrpc;
@@ -24,6 +23,8 @@ public final class LocalContainers {
     this.random = random;
   }
 
+  /// For one call.
+  ///
   /// @throws dev.skein.api.http.ApiException 503 outside a swarm
   public ContainersBlockingV2Stub call() {
     return ContainersGrpc.newBlockingV2Stub(node.requireLocal());
@@ -36,13 +37,13 @@ public final class LocalContainers {
         : call().list(Empty.getDefaultInstance()).getContainersList();
   }
 
-  /// The container in the request's path.
-  public ContainerInfo inspect(Request request) throws StatusException {
+  /// One container by its id, its name, or a unique prefix of its id.
+  public ContainerInfo inspect(String ref) throws StatusException {
     if (node.local() == null) {
       // `docker inspect` goes on to other kinds only after a 404.
-      throw ApiException.notFound("No such container: " + request.parameter("id"));
+      throw ApiException.notFound("No such container: " + ref);
     }
-    return call().inspect(ref(request.parameter("id")));
+    return call().inspect(ref(ref));
   }
 
   public static ContainerRef ref(String ref) {

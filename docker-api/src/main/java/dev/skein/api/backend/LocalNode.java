@@ -6,6 +6,7 @@ import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import io.grpc.Channel;
@@ -26,6 +27,14 @@ public interface LocalNode {
   /// A manager's own copy of the replicated state, which may lag the leader's. Null unless this
   /// node is a manager.
   @Nullable ClusterState replica();
+
+  /// The role of a user of the API. Whoever can open the socket or has a client certificate is an
+  /// admin.
+  ///
+  /// @param user as in the audit log
+  default UserRole roleOf(String user) {
+    return UserRole.USER_ROLE_ADMIN;
+  }
 
   /// Checks this node and its swarm.
   NodeSupport support();

@@ -22,9 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// A complete request. Immutable.
 ///
 /// @param path without the version prefix
-/// @param isDockers whether it comes from a client of Docker's API, which doesn't know Skein's
-///     additions: the path is Docker's, and has a version prefix or comes from a client other than
-///     Skein's
+/// @param isVersioned whether the path had a version prefix
 /// @param parameters the route's path parameters by name, decoded
 /// @param query values by name; only the first of each counts
 /// @param registryAuth the header `X-Registry-Auth`, or ""; a secret
@@ -32,7 +30,7 @@ public record Request(
     String method,
     String path,
     ApiVersion version,
-    boolean isDockers,
+    boolean isVersioned,
     String userAgent,
     Map<String, String> parameters,
     Map<String, List<String>> query,
@@ -41,15 +39,6 @@ public record Request(
   private static final int MAX_NESTING = 32;
   private static final Pattern PLACE = Pattern.compile("line [0-9]+ column [0-9]+");
   private static final Set<String> FALSE_WORDS = Set.of("", "0", "no", "false", "none");
-
-  /// A path parameter, which the route must define.
-  public String parameter(String name) {
-    var value = parameters.get(name);
-    if (value == null) {
-      throw new IllegalArgumentException("the route of " + path + " has no parameter " + name);
-    }
-    return value;
-  }
 
   /// A query parameter; null if absent or empty.
   public @Nullable String query(String name) {

@@ -43,8 +43,6 @@ public final class Router {
     }
     var lookedFor = method.equals("HEAD") ? "GET" : method;
     var segments = List.of(path.substring(path.startsWith("/") ? 1 : 0).split("/", -1));
-    var isDockers =
-        !path.startsWith("/skein/") && (versioned.matches() || !userAgent.startsWith("skein"));
     for (var route : routes) {
       if (!route.method().equals(lookedFor)) {
         continue;
@@ -58,7 +56,7 @@ public final class Router {
                     method,
                     path,
                     version,
-                    isDockers,
+                    versioned.matches(),
                     userAgent,
                     parameters,
                     query(uri),

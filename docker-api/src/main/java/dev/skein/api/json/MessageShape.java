@@ -61,7 +61,8 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
   /// One field.
   ///
   /// @param always whether to write it even with its default value
-  record Field(FieldDescriptor descriptor, String name, boolean always) {}
+  /// @param nullable whether to write null instead of leaving it out
+  record Field(FieldDescriptor descriptor, String name, boolean always, boolean nullable) {}
 
   /// An enum's JSON texts; the unspecified value has none.
   record EnumShape(
@@ -76,6 +77,11 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
   static @Nullable Field elements(Descriptor descriptor) {
     var shape = of(descriptor);
     return shape.fields.size() == 1 ? shape.byName.get("elements") : null;
+  }
+
+  /// Whether the message exists only as a body of the API.
+  static boolean isOfApi(Descriptor descriptor) {
+    return descriptor.getFile().getName().equals("skein/v1/api.proto");
   }
 
   static MessageShape of(Descriptor descriptor) {
@@ -95,9 +101,16 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
         continue;
       }
       var camel = field.getJsonName();
-      var name = Character.toUpperCase(camel.charAt(0)) + camel.substring(1);
-      var always = ALWAYS.contains(field.getFullName()) || DockerFields.isOfContainers(descriptor);
-      var shape = new Field(field, name, always);
+      var name =
+          field.toProto().hasJsonName()
+              ? camel
+              : Character.toUpperCase(camel.charAt(0)) + camel.substring(1);
+      boolean nullable = field.getOptions().getExtension(Options.nullable);
+      var always =
+          ALWAYS.contains(field.getFullName())
+              || DockerFields.isOfContainers(descriptor)
+              || (isOfApi(descriptor) && !nullable);
+      var shape = new Field(field, name, always, nullable);
       fields.add(shape);
       byName.put(name.toLowerCase(Locale.ROOT), shape);
       byNumber.put(field.getNumber(), shape);

@@ -35,7 +35,7 @@ final class ProtoJsonWriter {
     var json = new JsonObject();
     for (var field : MessageShape.of(type).fields()) {
       var value = shown(field, values[field.descriptor().getIndex()]);
-      if (value != null) {
+      if (value != null || field.nullable()) {
         json.add(field.name(), value);
       }
     }

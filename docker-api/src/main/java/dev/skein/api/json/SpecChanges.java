@@ -14,18 +14,17 @@ import java.util.Set;
 /// switches and choices, and of images; other text may be secret. Pure.
 public final class SpecChanges {
   private final List<String> changes = new ArrayList<>();
-  private final boolean isDockers;
+  private final boolean keepsOwn;
 
-  private SpecChanges(boolean isDockers) {
-    this.isDockers = isDockers;
+  private SpecChanges(boolean keepsOwn) {
+    this.keepsOwn = keepsOwn;
   }
 
   /// For example `Mode.Replicated.Replicas=3` and `TaskTemplate.ContainerSpec.Env`.
   ///
-  /// @param isDockers whether `after` is from a Docker client, which leaves Skein's own fields
-  ///     alone
-  public static <M extends Message> List<String> between(M before, M after, boolean isDockers) {
-    var found = new SpecChanges(isDockers);
+  /// @param keepsOwn whether Skein's own fields keep their values where `after` leaves them out
+  public static <M extends Message> List<String> between(M before, M after, boolean keepsOwn) {
+    var found = new SpecChanges(keepsOwn);
     found.compare("", before, after);
     return found.changes;
   }
@@ -56,7 +55,7 @@ public final class SpecChanges {
   }
 
   private boolean isKept(FieldDescriptor field, Message after) {
-    return isDockers
+    return keepsOwn
         && field.getOptions().getExtension(Options.beyondDocker)
         && !after.getAllFields().containsKey(field);
   }

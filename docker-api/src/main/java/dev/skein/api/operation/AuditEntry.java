@@ -1,13 +1,9 @@
 package dev.skein.api.operation;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Message;
 import dev.skein.api.http.Client;
-import dev.skein.api.http.Failures;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.SpecChanges;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -17,6 +13,7 @@ import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.InitRequest;
@@ -33,15 +30,11 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import io.grpc.Status;
 import java.util.List;
-import java.util.Set;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Builds the audit record of one request, on the request's thread. It takes only listed parts of
 /// the request, so no secret can get in.
-public final class AuditEntry {
-  private static final ScopedValue<AuditEntry> CURRENT = ScopedValue.newInstance();
-
+final class AuditEntry {
   private static final List<String> OPTIONS =
       List.of(
           "force",
@@ -54,15 +47,19 @@ public final class AuditEntry {
           "rotateManagerUnlockKey");
 
   private final AuditRecord.Builder record = AuditRecord.newBuilder();
+  private final Declaration<?> declaration;
   private final Request request;
-  private @Nullable Message body;
 
   /// The object that the request changes, if this manager has the version that the request names.
   private @Nullable Message before;
 
-  public AuditEntry(String action, Request request) {
+  /// @param state this manager's replica, or null. The target is looked up in it now, before the
+  ///     request changes or removes the target.
+  AuditEntry(Declaration<?> declaration, Request request, @Nullable ClusterState state) {
+    this.declaration = declaration;
     this.request = request;
     var client = Client.current();
+    var action = declaration.signature().action();
     record.setUser(client.user()).setFrom(client.from()).setAction(action);
     target(request.query("name"));
     target(request.query("fromImage"));
@@ -72,18 +69,18 @@ public final class AuditEntry {
         detail(option, request.query(option));
       }
     }
-  }
-
-  /// Tells the current request's entry, if it has one, what the body says. Returns `body`.
-  public static <M extends Message> M noted(M body) {
-    if (CURRENT.isBound()) {
-      CURRENT.get().body = body;
+    for (var kind : Kinds.ALL) {
+      var isTarget =
+          kind.equals(Kinds.CLUSTER)
+              ? declaration.body().type() == ClusterSpec.class
+              : !request.parameters().isEmpty() && action.startsWith(kind + ".");
+      if (isTarget && state != null) {
+        resolve(state, kind);
+      }
     }
-    return body;
   }
 
-  /// Looks the target up, before the request changes or removes it.
-  public <M extends Message> void resolve(ClusterState state, Kind<M> kind) {
+  private <M extends Message> void resolve(ClusterState state, Kind<M> kind) {
     var cluster = state.cluster();
     var ref = kind.equals(Kinds.CLUSTER) && cluster != null ? cluster.getId() : record.getTarget();
     var object = state.objects(kind).get(ref);
@@ -99,22 +96,25 @@ public final class AuditEntry {
     }
   }
 
-  /// Runs the handler, and records the outcome before the client can learn it.
-  public Response answer(Route.Handler handler, Consumer<AuditRecord.Builder> log) {
-    Response response;
-    try {
-      response = ScopedValue.where(CURRENT, this).call(() -> handler.handle(request));
-      outcome(response);
-    } catch (Exception e) {
-      response = Failures.answer(e, !Set.of("GET", "HEAD").contains(request.method()));
-      outcome(response);
-      if (Status.fromThrowable(e).getCode() == Status.Code.ABORTED) {
-        end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "out of sequence");
+  /// @param answer what the handler has returned
+  void answered(Reply<?> reply, Object answer, Response response) {
+    outcome(response);
+    if (reply.statuses().contains(201) && answer instanceof Message made) {
+      var id = made.getDescriptorForType().findFieldByName("id");
+      if (id != null && record.getId().isEmpty()) {
+        record.setId((String) made.getField(id));
       }
     }
-    describeBody();
-    log.accept(record);
-    return response;
+    if (answer instanceof CreatedService service) {
+      target(service.getName());
+    }
+  }
+
+  void failed(Exception failure, Response response) {
+    outcome(response);
+    if (Status.fromThrowable(failure).getCode() == Status.Code.ABORTED) {
+      end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "out of sequence");
+    }
   }
 
   private void outcome(Response response) {
@@ -123,15 +123,7 @@ public final class AuditEntry {
         record.setIndex(index);
         outcome(answer);
       }
-      case Response.Json(var status, var json) -> {
-        outcome(status);
-        if (status == 201
-            && json instanceof JsonObject made
-            && made.get(made.has("ID") ? "ID" : "Id") instanceof JsonPrimitive id
-            && record.getId().isEmpty()) {
-          record.setId(id.getAsString());
-        }
-      }
+      case Response.Json json -> outcome(json.status());
       case Response.Empty(var status) -> outcome(status);
       case Response.Text text -> outcome(text.status());
       case Response.Stream _, Response.Upgraded _ -> end(AuditOutcome.AUDIT_OUTCOME_BEGUN, "");
@@ -158,12 +150,16 @@ public final class AuditEntry {
     record.setOutcome(outcome).setReason(reason);
   }
 
-  private void describeBody() {
-    switch (body) {
-      case ServiceSpec spec when before instanceof Service old -> changes(old.getSpec(), spec);
-      case NodeSpec spec when before instanceof Node old -> changes(old.getSpec(), spec);
-      case ClusterSpec spec when before instanceof Cluster old -> changes(old.getSpec(), spec);
-      case NodeSpec spec -> changes(NodeSpec.getDefaultInstance(), spec);
+  /// The finished record, with the details of the operation's subject.
+  AuditRecord.Builder describing(ApiRequest<?> handled) {
+    var keepsOwn = handled.has(Quirk.KEEPS_OWN_FIELDS);
+    switch (declaration.audit().subject().apply(handled)) {
+      case ServiceSpec spec when before instanceof Service old ->
+          changes(old.getSpec(), spec, keepsOwn);
+      case NodeSpec spec when before instanceof Node old -> changes(old.getSpec(), spec, keepsOwn);
+      case ClusterSpec spec when before instanceof Cluster old ->
+          changes(old.getSpec(), spec, keepsOwn);
+      case NodeSpec spec -> changes(NodeSpec.getDefaultInstance(), spec, keepsOwn);
       case ServiceSpec spec -> {
         named(spec.getName());
         detail("Image", spec.getTaskTemplate().getContainerSpec().getImage());
@@ -182,7 +178,7 @@ public final class AuditEntry {
       case RestoreRequest restore when restore.getDropNodes() -> detail("DropNodes", "true");
       case UpgradeRequest upgrade -> {
         target(upgrade.getDigest());
-        changes(UpgradeRequest.getDefaultInstance(), upgrade);
+        changes(UpgradeRequest.getDefaultInstance(), upgrade, keepsOwn);
       }
       case RejoinRequest rejoin -> target(rejoin.getRemoteAddr());
       case ExecConfig config -> command(config);
@@ -192,10 +188,11 @@ public final class AuditEntry {
       }
       case null, default -> {}
     }
+    return record;
   }
 
-  private <M extends Message> void changes(M was, M is) {
-    record.addAllDetails(SpecChanges.between(was, is, request.isDockers()));
+  private <M extends Message> void changes(M was, M is, boolean keepsOwn) {
+    record.addAllDetails(SpecChanges.between(was, is, keepsOwn));
   }
 
   /// Arguments often hold passwords, also when a user quotes the whole command by mistake.

@@ -1,4 +1,4 @@
-/// What all operations share.
+/// How an operation is declared, and what follows from that: access, audit and OpenAPI.
 @NullMarked
 package dev.skein.api.operation;
 

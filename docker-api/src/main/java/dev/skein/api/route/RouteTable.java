@@ -1,5 +1,11 @@
 package dev.skein.api.route;
 
+import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.Access.OPEN;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import com.google.protobuf.Struct;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.Host;
 import dev.skein.api.backend.LocalContainers;
@@ -7,7 +13,13 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.http.ApiConfig;
+import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
+import dev.skein.api.operation.Gateway;
+import dev.skein.api.operation.OpenApi;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
+import dev.skein.api.route.container.ArchiveRoutes;
 import dev.skein.api.route.container.ContainerRoutes;
 import dev.skein.api.route.container.ExecRoutes;
 import dev.skein.api.route.container.VolumeRoutes;
@@ -28,16 +40,17 @@ import dev.skein.api.route.system.EventRoutes;
 import dev.skein.api.route.system.Inventory;
 import dev.skein.api.route.system.MonitorRoutes;
 import dev.skein.api.route.system.SkeinRoutes;
-import dev.skein.api.route.system.SupportRoutes;
 import dev.skein.api.route.system.SystemRoutes;
+import dev.skein.model.Principals;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
 
-/// All routes of the API.
+/// The table of all operations of the API.
 public final class RouteTable {
   private RouteTable() {}
 
@@ -52,41 +65,43 @@ public final class RouteTable {
       Monitor monitor,
       InstantSource clock,
       RandomGenerator random) {
-    var client = new ControlClient(control, node, config.limits().callTimeout());
+    var gateway = new Gateway(node, monitor, clock);
+    var leader = ClientInterceptors.intercept(control, Principals.vouching(gateway::principal));
+    var client = new ControlClient(leader, node, config.limits().callTimeout());
     var host = Host.read();
+    var names = new ServiceNames(random);
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
-    var audit = new AuditRoutes(node, monitor, clock);
     var tasks = new TaskRoutes(client, node);
-    var served =
-        Stream.of(
-                new SystemRoutes(config, client, node, inventory, host, clock).routes(),
-                new SwarmRoutes(client, node).routes(),
-                new BackupRoutes(client, node, clock).routes(),
-                new NodeRoutes(client, node).routes(),
-                new NetworkRoutes(client, node, containers, clock).routes(),
-                new ServiceRoutes(client, node, new ServiceNames(random)).routes(),
-                new UpgradeRoutes(client).routes(),
-                tasks.routes(),
-                new SupportRoutes(node).routes(),
-                new ImageRoutes(node).routes(),
-                new RegistryRoutes(node).routes(),
-                new ConfigRoutes(client, Kinds.CONFIG).routes(),
-                new ConfigRoutes(client, Kinds.SECRET).routes(),
-                new ContainerRoutes(containers, node, host, new ServiceNames(random), clock)
-                    .routes(),
-                inventory.routes(),
-                new ExecRoutes(containers, node, client, control).routes(),
-                new EventRoutes(client, node, clock).routes(),
-                new StatsRoutes(client).routes(),
-                new VolumeRoutes(node).routes(),
-                MonitorRoutes.of(monitor),
-                audit.routes(),
-                new RearrangeRoutes(client).routes(),
-                new SkeinRoutes(config, client, node, host, clock).routes())
-            .flatMap(List::stream)
-            .map(tasks::withTask)
-            .map(audit::audited);
-    return Stream.concat(served, UnsupportedRoutes.routes().stream()).toList();
+    var table = new ArrayList<Operation<?, ?>>();
+    table.addAll(new SystemRoutes(config, client, node, inventory, host, clock).operations());
+    table.addAll(new SwarmRoutes(client, node).operations());
+    table.addAll(new BackupRoutes(client, node, clock).operations());
+    table.addAll(new NodeRoutes(client, node).operations());
+    table.addAll(new NetworkRoutes(client, node, containers, clock).operations());
+    table.addAll(new ServiceRoutes(client, node, names).operations());
+    table.addAll(new UpgradeRoutes(client).operations());
+    table.addAll(tasks.operations());
+    table.addAll(new ImageRoutes(node).operations());
+    table.addAll(new RegistryRoutes(node).operations());
+    table.addAll(new ConfigRoutes(client, Kinds.CONFIG, INSPECT).operations());
+    table.addAll(new ConfigRoutes(client, Kinds.SECRET, VIEW).operations());
+    table.addAll(new ContainerRoutes(containers, node, tasks, host, names, clock).operations());
+    table.addAll(new ArchiveRoutes(containers).operations());
+    table.addAll(inventory.operations());
+    table.addAll(new ExecRoutes(containers, node, client, leader).operations());
+    table.addAll(new EventRoutes(client, node, clock).operations());
+    table.addAll(new StatsRoutes(client).operations());
+    table.addAll(new VolumeRoutes(node).operations());
+    table.addAll(new MonitorRoutes(monitor).operations());
+    table.addAll(new AuditRoutes(monitor).operations());
+    table.addAll(new RearrangeRoutes(client).operations());
+    table.addAll(new SkeinRoutes(config, client, node, host, clock.instant()).operations());
+    table.add(
+        operation("GET /skein/openapi.json", "system.openapi", OPEN)
+            .answers(
+                Reply.view(Struct.class), _ -> Response.json(OpenApi.of(table, config.version()))));
+    table.addAll(UnsupportedRoutes.operations());
+    return gateway.routes(table);
   }
 }

@@ -1,13 +1,17 @@
 package dev.skein.api.route.container;
 
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Operation.operation;
+
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.http.Upload;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
 import dev.skein.proto.v1.ArchivePart;
 import dev.skein.proto.v1.ContainerPath;
 import dev.skein.proto.v1.PathStat;
@@ -18,7 +22,7 @@ import java.util.List;
 import java.util.Map;
 
 /// `/containers/{id}/archive`: `docker cp`.
-final class ArchiveRoutes {
+public record ArchiveRoutes(LocalContainers containers) {
   private static final String TAR = "application/x-tar";
   private static final int PERMISSIONS = 0777;
 
@@ -43,33 +47,28 @@ final class ArchiveRoutes {
   private static final Map<Integer, Long> FLAGS =
       Map.of(04000, 1L << 23, 02000, 1L << 22, 01000, 1L << 20);
 
-  private final LocalContainers containers;
-
-  ArchiveRoutes(LocalContainers containers) {
-    this.containers = containers;
-  }
-
-  List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/containers/{id}/archive", this::copyOut),
-        Route.of("PUT", "/containers/{id}/archive", this::copyIn));
+        operation("GET /containers/{id}/archive?path", "container.copy-out", ADMIN)
+            .answers(Reply.bytes(TAR), this::copyOut),
+        operation(
+                "PUT /containers/{id}/archive?path&noOverwriteDirNonDir&copyUIDGID",
+                "container.archive",
+                ADMIN)
+            .takesBytes(TAR)
+            .answersEmpty(200, this::copyIn));
   }
 
-  private static ContainerPath path(Request request) {
+  private static ContainerPath path(ApiRequest<?> request) {
     var path = request.query("path");
     if (path == null) {
       throw ApiException.badRequest("path is missing: name a path in the container");
     }
-    return ContainerPath.newBuilder()
-        .setRef(request.parameter("id"))
-        .setPath(path)
-        .setKeepTypes(request.flag("noOverwriteDirNonDir"))
-        .setToUser(request.flag("copyUIDGID"))
-        .build();
+    return ContainerPath.newBuilder().setRef(request.parameter("id")).setPath(path).build();
   }
 
-  private Response copyOut(Request request) throws StatusException, InterruptedException {
-    if (request.method().equals("HEAD")) {
+  private Response copyOut(ApiRequest<?> request) throws StatusException, InterruptedException {
+    if (request.isHead()) {
       return new Response.Stream(TAR, header(containers.call().statPath(path(request))), _ -> {});
     }
     var parts = containers.call().copyOut(path(request));
@@ -99,9 +98,13 @@ final class ArchiveRoutes {
         Base64.getEncoder().encodeToString(json.toString().getBytes(StandardCharsets.UTF_8)));
   }
 
-  private Response copyIn(Request request) throws StatusException, InterruptedException {
+  private void copyIn(ApiRequest<?> request) throws StatusException, InterruptedException {
     var body = Upload.current();
-    var part = ArchivePart.newBuilder().setTarget(path(request)).build();
+    var target =
+        path(request).toBuilder()
+            .setKeepTypes(request.flag("noOverwriteDirNonDir"))
+            .setToUser(request.flag("copyUIDGID"));
+    var part = ArchivePart.newBuilder().setTarget(target).build();
     var call = containers.call().copyIn();
     while (call.write(part)) {
       part = ArchivePart.newBuilder().setData(body.read()).build();
@@ -111,6 +114,5 @@ final class ArchiveRoutes {
       }
     }
     call.read();
-    return new Response.Empty(200);
   }
 }

@@ -1,185 +1,162 @@
 package dev.skein.api.route.container;
 
 import static dev.skein.api.backend.LocalContainers.ref;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Operation.operation;
 import static java.util.Objects.requireNonNullElse;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import dev.skein.api.backend.Host;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.AuditEntry;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LineFrames;
 import dev.skein.api.route.log.LogStream;
+import dev.skein.api.route.service.TaskRoutes;
 import dev.skein.proto.v1.ContainerConfig;
+import dev.skein.proto.v1.ContainerExit;
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerProcesses;
 import dev.skein.proto.v1.ContainerRemoval;
 import dev.skein.proto.v1.ContainerRename;
+import dev.skein.proto.v1.ContainerSample;
 import dev.skein.proto.v1.ContainerSignal;
 import dev.skein.proto.v1.ContainerStats;
+import dev.skein.proto.v1.ContainerSummary;
 import dev.skein.proto.v1.ContainerUpdate;
 import dev.skein.proto.v1.ContainerWait;
+import dev.skein.proto.v1.CreatedContainer;
 import dev.skein.proto.v1.LogsRequest;
+import dev.skein.proto.v1.PrunedContainers;
+import dev.skein.proto.v1.UpdatedContainer;
 import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// `/containers`: this node's containers, both those of tasks and one-off ones.
-public final class ContainerRoutes {
+public record ContainerRoutes(
+    LocalContainers containers,
+    LocalNode node,
+    TaskRoutes tasks,
+    Host host,
+    ServiceNames names,
+    InstantSource clock) {
   private static final Duration STATS_PERIOD = Duration.ofSeconds(1);
   private static final Response DONE = new Response.Empty(204);
   private static final Response UNCHANGED = new Response.Empty(304);
 
-  /// Without these routes, Docker's client would say that the container doesn't exist.
-  private static final Map<String, String> UNSUPPORTED =
-      Map.of(
-          "GET /containers/{id}/changes",
-          "diff",
-          "GET /containers/{id}/export",
-          "export",
-          "POST /containers/{id}/pause",
-          "pause",
-          "POST /containers/{id}/unpause",
-          "unpause",
-          "POST /commit",
-          "commit");
-
-  private final LocalContainers containers;
-  private final LocalNode node;
-  private final Host host;
-  private final ServiceNames names;
-  private final InstantSource clock;
-
-  public ContainerRoutes(
-      LocalContainers containers,
-      LocalNode node,
-      Host host,
-      ServiceNames names,
-      InstantSource clock) {
-    this.containers = containers;
-    this.node = node;
-    this.host = host;
-    this.names = names;
-    this.clock = clock;
-  }
-
-  public List<Route> routes() {
-    var routes = new ArrayList<>(supported());
-    routes.addAll(new ArchiveRoutes(containers).routes());
-    UNSUPPORTED.forEach(
-        (operation, command) -> {
-          var words = operation.split(" ", 2);
-          routes.add(
-              Route.of(
-                  words[0],
-                  words[1],
-                  _ -> Response.error(501, "Skein does not support \"docker " + command + "\"")));
-        });
-    return routes;
-  }
-
-  private List<Route> supported() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/containers/json", this::list),
-        Route.of("POST", "/containers/create", this::create),
-        Route.of("POST", "/containers/prune", this::prune),
-        Route.of("GET", "/containers/{id}/json", this::inspect),
-        Route.of("GET", "/containers/{id}/logs", this::logs),
-        Route.of("GET", "/containers/{id}/top", this::top),
-        Route.of("GET", "/containers/{id}/stats", this::stats),
-        Route.of("POST", "/containers/{id}/start", this::start),
-        Route.of("POST", "/containers/{id}/stop", this::stop),
-        Route.of("POST", "/containers/{id}/restart", this::restart),
-        Route.of("POST", "/containers/{id}/kill", this::kill),
-        Route.of("POST", "/containers/{id}/wait", this::await),
-        Route.of("POST", "/containers/{id}/rename", this::rename),
-        Route.of("POST", "/containers/{id}/update", this::update),
-        Route.of("DELETE", "/containers/{id}", this::remove));
+        operation("GET /containers/json?filters&limit&all", "container.list", ADMIN)
+            .answers(Reply.list(ContainerSummary.class), this::list),
+        operation("POST /containers/create?name&platform", "container.create", ADMIN)
+            .takes(ContainerConfig.class)
+            .answers(Reply.created(CreatedContainer.class), this::create),
+        operation("POST /containers/prune?filters", "container.prune", ADMIN)
+            .answers(PrunedContainers.class, this::prune),
+        operation("GET /containers/{id}/json", "container.inspect", ADMIN)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
+            .answers(Reply.view(ContainerInfo.class), this::inspect),
+        operation("GET /containers/{id}/logs" + LogStream.OPTIONS, "container.logs", ADMIN)
+            .answers(LogStream.FRAMES, this::logs),
+        operation("GET /containers/{id}/top?ps_args", "container.top", ADMIN)
+            .answers(ContainerProcesses.class, this::top),
+        operation("GET /containers/{id}/stats?stream&one-shot", "container.stats", ADMIN)
+            .answers(Reply.lines(ContainerSample.class), this::stats),
+        operation("POST /containers/{id}/start", "container.start", ADMIN)
+            .answers(Reply.empty(204, 304), this::start),
+        operation("POST /containers/{id}/stop?signal&t", "container.stop", ADMIN)
+            .answers(Reply.empty(204, 304), this::stop),
+        operation("POST /containers/{id}/restart?signal&t", "container.restart", ADMIN)
+            .answersEmpty(204, request -> containers.call().restart(signal(request))),
+        operation("POST /containers/{id}/kill?signal&t", "container.kill", ADMIN)
+            .answersEmpty(204, request -> containers.call().kill(signal(request))),
+        operation("POST /containers/{id}/wait?condition", "container.wait", ADMIN)
+            .audited(Audit.NEVER)
+            .answers(Reply.lines(ContainerExit.class), this::await),
+        operation("POST /containers/{id}/rename?name", "container.rename", ADMIN)
+            .answersEmpty(204, this::rename),
+        operation("POST /containers/{id}/update", "container.update", ADMIN)
+            .takes(ContainerUpdate.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answers(UpdatedContainer.class, this::update),
+        operation("DELETE /containers/{id}?force&v&link", "container.remove", ADMIN)
+            .answersEmpty(204, this::remove));
   }
 
-  private Response list(Request request) throws StatusException {
-    var filters = Queries.filters(request);
-    int limit = requireNonNullElse(Queries.integer(request, "limit"), 0);
+  private List<ContainerSummary> list(ApiRequest<?> request) throws StatusException {
+    var filters = request.filters();
+    int limit = requireNonNullElse(request.integer("limit"), 0);
     var alsoStopped =
         request.flag("all")
             || limit > 0
             || filters.stream().anyMatch(filter -> filter.getName().equals("status"));
     var all = containers.all();
-    var json = new JsonArray();
-    all.stream()
+    return all.stream()
         .filter(container -> alsoStopped || container.getState().getRunning())
         .filter(ContainerFilters.ofList(filters, all))
         .limit(limit > 0 ? limit : all.size())
-        .forEach(container -> json.add(ContainerViews.summary(container, clock.instant())));
+        .map(container -> ContainerViews.summary(container, clock.instant()))
+        .toList();
+  }
+
+  private Response inspect(ApiRequest<?> request) throws StatusException {
+    var json = ProtoJson.toJson(containers.inspect(request.parameter("id")));
+    tasks.addTask(request, json);
     return Response.json(json);
   }
 
-  private Response inspect(Request request) throws StatusException {
-    return Response.json(ProtoJson.toJson(containers.inspect(request)));
-  }
-
-  private Response create(Request request) throws StatusException {
+  private CreatedContainer create(ApiRequest<ContainerConfig> request) throws StatusException {
     var platform = request.query("platform");
     if (platform != null && !platform.equals(Host.OS + "/" + Host.ARCHITECTURE)) {
       throw ApiException.badRequest("the platform " + platform + " is not this node's");
     }
-    var config =
-        AuditEntry.noted(
-            ProtoJson.fromJson(request.json(), ContainerConfig.getDefaultInstance(), false));
+    var config = request.body();
     var id = containers.newId();
     var name = requireNonNullElse(request.query("name"), names.next() + "-" + id.substring(0, 4));
     containers
         .call()
         .create(
             ContainerInfo.newBuilder().setId(id).setName(slashed(name)).setConfig(config).build());
-    var json = new JsonObject();
-    json.addProperty("Id", id);
-    json.add("Warnings", new JsonArray());
-    return new Response.Json(201, json);
+    return CreatedContainer.newBuilder().setId(id).build();
   }
 
   private static String slashed(String name) {
     return name.startsWith("/") ? name : "/" + name;
   }
 
-  private Response rename(Request request) throws StatusException {
+  private void rename(ApiRequest<?> request) throws StatusException {
     var name = slashed(requireNonNullElse(request.query("name"), ""));
     containers
         .call()
         .rename(ContainerRename.newBuilder().setRef(request.parameter("id")).setName(name).build());
-    return DONE;
   }
 
-  private Response update(Request request) throws StatusException {
-    var update = Queries.body(request, ContainerUpdate.getDefaultInstance());
+  private UpdatedContainer update(ApiRequest<ContainerUpdate> request) throws StatusException {
+    var update = request.body();
     if (update.getRestartPolicy().getName().isEmpty()) {
       throw ApiException.badRequest("nothing to update: only the restart policy can change");
     }
     containers.call().update(update.toBuilder().setRef(request.parameter("id")).build());
-    var json = new JsonObject();
-    json.add("Warnings", new JsonArray());
-    return Response.json(json);
+    return UpdatedContainer.getDefaultInstance();
   }
 
-  private Response start(Request request) throws StatusException {
-    var container = containers.inspect(request);
+  private Response start(ApiRequest<?> request) throws StatusException {
+    var container = containers.inspect(request.parameter("id"));
     if (container.getState().getRunning()) {
       return UNCHANGED;
     }
@@ -187,34 +164,24 @@ public final class ContainerRoutes {
     return DONE;
   }
 
-  private Response stop(Request request) throws StatusException {
-    if (!containers.inspect(request).getState().getRunning()) {
+  private Response stop(ApiRequest<?> request) throws StatusException {
+    if (!containers.inspect(request.parameter("id")).getState().getRunning()) {
       return UNCHANGED;
     }
     containers.call().stop(signal(request));
     return DONE;
   }
 
-  private Response restart(Request request) throws StatusException {
-    containers.call().restart(signal(request));
-    return DONE;
-  }
-
-  private Response kill(Request request) throws StatusException {
-    containers.call().kill(signal(request));
-    return DONE;
-  }
-
-  private static ContainerSignal signal(Request request) {
+  private static ContainerSignal signal(ApiRequest<?> request) {
     var signal =
         ContainerSignal.newBuilder()
             .setRef(request.parameter("id"))
             .setSignal(requireNonNullElse(request.query("signal"), ""));
-    Optional.ofNullable(Queries.integer(request, "t")).ifPresent(signal::setSeconds);
+    Optional.ofNullable(request.integer("t")).ifPresent(signal::setSeconds);
     return signal.build();
   }
 
-  private Response remove(Request request) throws StatusException {
+  private void remove(ApiRequest<?> request) throws StatusException {
     if (request.flag("link")) {
       throw ApiException.badRequest("links are not supported");
     }
@@ -226,23 +193,19 @@ public final class ContainerRoutes {
                 .setForce(request.flag("force"))
                 .setVolumes(request.flag("v"))
                 .build());
-    return DONE;
   }
 
-  private Response prune(Request request) throws StatusException {
-    var chosen = ContainerFilters.ofPrune(Queries.filters(request), clock.instant());
-    var deleted = new JsonArray();
+  private PrunedContainers prune(ApiRequest<?> request) throws StatusException {
+    var chosen = ContainerFilters.ofPrune(request.filters(), clock.instant());
+    var deleted = PrunedContainers.newBuilder();
     for (var container : containers.all()) {
       if (!container.getState().getRunning()
           && chosen.test(container)
           && pruned(container.getId())) {
-        deleted.add(container.getId());
+        deleted.addContainersDeleted(container.getId());
       }
     }
-    var json = new JsonObject();
-    json.add("ContainersDeleted", deleted);
-    json.addProperty("SpaceReclaimed", 0);
-    return Response.json(json);
+    return deleted.build();
   }
 
   /// False if it was started or removed meanwhile.
@@ -258,7 +221,7 @@ public final class ContainerRoutes {
     }
   }
 
-  private Response await(Request request) throws StatusException, InterruptedException {
+  private Response.Body await(ApiRequest<?> request) throws StatusException, InterruptedException {
     var condition = requireNonNullElse(request.query("condition"), "not-running");
     var states =
         containers
@@ -270,18 +233,15 @@ public final class ContainerRoutes {
                     .build());
     // The answer's head tells the client that it may start the container without missing its end.
     states.read();
-    return new Response.Stream(
-        "application/json",
-        sink -> {
-          var json = new JsonObject();
-          json.addProperty("StatusCode", states.read().getExitCode());
-          sink.write((json + "\n").getBytes(UTF_8));
-        });
+    return sink -> {
+      var exit = ContainerExit.newBuilder().setStatusCode(states.read().getExitCode());
+      sink.write(Reply.line(exit.build()));
+    };
   }
 
-  private Response logs(Request request) throws StatusException {
+  private Response logs(ApiRequest<?> request) throws StatusException {
     var options = LogStream.options(request);
-    var container = containers.inspect(request);
+    var container = containers.inspect(request.parameter("id"));
     var framed = !container.getConfig().getTty();
     var lines = new LineFrames(request.flag("timestamps"), false, false);
     var parts =
@@ -297,39 +257,37 @@ public final class ContainerRoutes {
         });
   }
 
-  private Response top(Request request) throws StatusException {
+  private ContainerProcesses top(ApiRequest<?> request) throws StatusException {
     var arguments = request.query("ps_args");
     if (arguments != null && !arguments.equals("-ef")) {
       throw ApiException.badRequest("options of ps are not supported: leave out " + arguments);
     }
-    return Response.json(ProtoJson.toJson(containers.call().top(ref(request.parameter("id")))));
+    return containers.call().top(ref(request.parameter("id")));
   }
 
-  private Response stats(Request request) throws StatusException {
-    var container = containers.inspect(request);
+  private Response.Body stats(ApiRequest<?> request) throws StatusException {
+    var container = containers.inspect(request.parameter("id"));
     var once = request.query("stream") != null && !request.flag("stream");
     var memory = node.description().getResources().getMemoryBytes();
-    return new Response.Stream(
-        "application/json",
-        sink -> {
-          var gone = new CountDownLatch(1);
-          Context.current().addListener(_ -> gone.countDown(), Runnable::run);
-          var before = ContainerStats.getDefaultInstance();
-          for (var now = sample(container); now != null; now = sample(container)) {
-            // The use of the processor takes two samples.
-            if (!once || before.hasRead() || request.flag("one-shot")) {
-              var json = ContainerViews.stats(container, before, now, host.processors(), memory);
-              sink.write((json + "\n").getBytes(UTF_8));
-              if (once) {
-                return;
-              }
-            }
-            before = now;
-            if (gone.await(STATS_PERIOD.toNanos(), TimeUnit.NANOSECONDS)) {
-              return;
-            }
+    return sink -> {
+      var gone = new CountDownLatch(1);
+      Context.current().addListener(_ -> gone.countDown(), Runnable::run);
+      var before = ContainerStats.getDefaultInstance();
+      for (var now = sample(container); now != null; now = sample(container)) {
+        // The use of the processor takes two samples.
+        if (!once || before.hasRead() || request.flag("one-shot")) {
+          var line = ContainerViews.stats(container, before, now, host.processors(), memory);
+          sink.write(Reply.line(line));
+          if (once) {
+            return;
           }
-        });
+        }
+        before = now;
+        if (gone.await(STATS_PERIOD.toNanos(), TimeUnit.NANOSECONDS)) {
+          return;
+        }
+      }
+    };
   }
 
   /// Null once the container is removed.

@@ -1,65 +1,50 @@
 package dev.skein.api.route.container;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerSample;
 import dev.skein.proto.v1.ContainerState;
 import dev.skein.proto.v1.ContainerStats;
+import dev.skein.proto.v1.ContainerSummary;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 
-/// The JSON of containers where Docker's is not that of a message: lists and statistics. Pure.
+/// Containers as Docker's lists and statistics show them. Pure.
 public final class ContainerViews {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private ContainerViews() {}
 
   /// A row of `docker ps`.
-  public static JsonObject summary(ContainerInfo container, Instant now) {
-    var whole = ProtoJson.toJson(container);
-    var json = new JsonObject();
-    json.addProperty("Id", container.getId());
-    json.add("Names", array(new JsonPrimitive(container.getName())));
-    json.addProperty("Image", container.getConfig().getImage());
-    json.addProperty("ImageID", container.getImage());
-    json.addProperty(
-        "Command", (container.getPath() + " " + String.join(" ", container.getArgsList())).strip());
-    json.addProperty("Created", container.getCreated().getSeconds());
-    json.add("Ports", ports(container));
-    json.add("Labels", whole.getAsJsonObject("Config").get("Labels"));
-    json.addProperty("State", container.getState().getStatus());
-    json.addProperty("Status", status(container.getState(), now));
-    json.add(
-        "HostConfig",
-        object("NetworkMode", new JsonPrimitive(container.getHostConfig().getNetworkMode())));
-    json.add("NetworkSettings", whole.get("NetworkSettings"));
-    json.add("Mounts", whole.get("Mounts"));
-    return json;
-  }
-
-  private static JsonArray ports(ContainerInfo container) {
-    var ports = new JsonArray();
-    container
-        .getNetworkSettings()
-        .getPortsMap()
-        .forEach(
-            (target, bindings) -> {
-              var parts = target.split("/", 2);
-              for (var binding : bindings.getElementsList()) {
-                var port = number("PrivatePort", Long.parseLong(parts[0]));
-                port.addProperty("Type", parts[1]);
-                port.addProperty("IP", binding.getHostIp());
-                port.addProperty("PublicPort", Long.parseLong(binding.getHostPort()));
-                ports.add(port);
-              }
-            });
-    return ports;
+  public static ContainerSummary summary(ContainerInfo container, Instant now) {
+    var row =
+        ContainerSummary.newBuilder()
+            .setId(container.getId())
+            .addNames(container.getName())
+            .setImage(container.getConfig().getImage())
+            .setImageId(container.getImage())
+            .setCommand(
+                (container.getPath() + " " + String.join(" ", container.getArgsList())).strip())
+            .setCreated(container.getCreated().getSeconds())
+            .putAllLabels(container.getConfig().getLabelsMap())
+            .setState(container.getState().getStatus())
+            .setStatus(status(container.getState(), now))
+            .setNetworkSettings(container.getNetworkSettings())
+            .addAllMounts(container.getMountsList());
+    row.getHostConfigBuilder().setNetworkMode(container.getHostConfig().getNetworkMode());
+    for (var port : container.getNetworkSettings().getPortsMap().entrySet()) {
+      var target = port.getKey().split("/", 2);
+      for (var binding : port.getValue().getElementsList()) {
+        row.addPortsBuilder()
+            .setPrivatePort(Integer.parseInt(target[0]))
+            .setType(target[1])
+            .setIp(binding.getHostIp())
+            .setPublicPort(Integer.parseInt(binding.getHostPort()));
+      }
+    }
+    return row.build();
   }
 
   static String health(ContainerState state) {
@@ -101,69 +86,45 @@ public final class ContainerViews {
   }
 
   /// A sample of `docker stats`, with the one before it.
-  static JsonObject stats(
+  static ContainerSample stats(
       ContainerInfo container,
       ContainerStats before,
       ContainerStats now,
       int processors,
       long machineBytes) {
+    var sample =
+        ContainerSample.newBuilder()
+            .setId(container.getId())
+            .setName(container.getName())
+            .setRead(now.getRead())
+            .setPreread(before.getRead())
+            .setCpuStats(cpu(now, processors))
+            .setPrecpuStats(cpu(before, processors))
+            .putPidsStats("current", now.getProcesses());
     var limit = container.getHostConfig().getMemory();
-    var memory = number("usage", now.getMemoryBytes());
-    memory.addProperty("limit", limit > 0 ? limit : machineBytes);
-    // Clients subtract the file cache, which the usage is without already.
-    memory.add("stats", number("inactive_file", 0));
-    var networks = new JsonObject();
-    now.getLinksMap()
-        .forEach(
-            (name, link) -> {
-              var traffic = number("rx_bytes", link.getReceivedBytes());
-              traffic.addProperty("tx_bytes", link.getSentBytes());
-              networks.add(name, traffic);
-            });
-    var json = new JsonObject();
-    json.addProperty("id", container.getId());
-    json.addProperty("name", container.getName());
-    json.addProperty("read", ProtoJson.rfc3339(now.getRead()));
-    json.addProperty("preread", ProtoJson.rfc3339(before.getRead()));
-    json.add("cpu_stats", cpu(now, processors));
-    json.add("precpu_stats", cpu(before, processors));
-    json.add("memory_stats", memory);
-    json.add("pids_stats", number("current", now.getProcesses()));
-    json.add(
-        "blkio_stats",
-        object(
-            "io_service_bytes_recursive",
-            array(disk("read", now.getReadBytes()), disk("write", now.getWrittenBytes()))));
-    json.add("networks", networks);
-    return json;
+    sample
+        .getMemoryStatsBuilder()
+        .setUsage(now.getMemoryBytes())
+        .setLimit(limit > 0 ? limit : machineBytes)
+        // Clients subtract the file cache, which the usage is without already.
+        .putStats("inactive_file", 0);
+    var disks = sample.getBlkioStatsBuilder();
+    disks.addIoServiceBytesRecursiveBuilder().setOp("read").setValue(now.getReadBytes());
+    disks.addIoServiceBytesRecursiveBuilder().setOp("write").setValue(now.getWrittenBytes());
+    for (var link : now.getLinksMap().entrySet()) {
+      var traffic =
+          ContainerSample.Traffic.newBuilder()
+              .setRxBytes(link.getValue().getReceivedBytes())
+              .setTxBytes(link.getValue().getSentBytes());
+      sample.putNetworks(link.getKey(), traffic.build());
+    }
+    return sample.build();
   }
 
-  private static JsonObject cpu(ContainerStats stats, int processors) {
-    var json = object("cpu_usage", number("total_usage", stats.getCpuNanos()));
-    json.addProperty("system_cpu_usage", stats.getUptimeMillis() * NANOS_PER_MILLI * processors);
-    json.addProperty("online_cpus", processors);
-    return json;
-  }
-
-  private static JsonObject disk(String operation, long bytes) {
-    var json = number("value", bytes);
-    json.addProperty("op", operation);
-    return json;
-  }
-
-  private static JsonObject number(String name, long value) {
-    return object(name, new JsonPrimitive(value));
-  }
-
-  private static JsonObject object(String name, JsonElement value) {
-    var json = new JsonObject();
-    json.add(name, value);
-    return json;
-  }
-
-  private static JsonArray array(JsonElement... elements) {
-    var json = new JsonArray();
-    List.of(elements).forEach(json::add);
-    return json;
+  private static ContainerSample.Cpu.Builder cpu(ContainerStats stats, int processors) {
+    return ContainerSample.Cpu.newBuilder()
+        .putCpuUsage("total_usage", stats.getCpuNanos())
+        .setSystemCpuUsage(stats.getUptimeMillis() * NANOS_PER_MILLI * processors)
+        .setOnlineCpus(processors);
   }
 }

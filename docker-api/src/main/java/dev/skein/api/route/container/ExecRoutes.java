@@ -2,31 +2,37 @@ package dev.skein.api.route.container;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.notFound;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Operation.operation;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.AuditEntry;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
+import dev.skein.api.route.log.LogStream;
 import dev.skein.proto.v1.ContainerResize;
+import dev.skein.proto.v1.CreatedExec;
 import dev.skein.proto.v1.ExecAttach;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecGrpc;
+import dev.skein.proto.v1.ExecInfo;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.ExecStart;
 import dev.skein.proto.v1.TerminalSize;
 import io.grpc.Channel;
 import io.grpc.StatusException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// `/exec` and `/containers/{id}/attach`. An exec is made for a container of this node, or below
 /// `/skein/` for a task anywhere; both are then started, resized and inspected alike.
@@ -52,28 +58,44 @@ public final class ExecRoutes {
     this.leader = leader;
   }
 
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("POST", "/containers/{id}/exec", this::createHere),
-        Route.of("POST", "/skein/v1/services/{id}/exec", this::createAnywhere),
-        Route.of("POST", "/exec/{id}/start", this::start),
-        Route.of("POST", "/exec/{id}/resize", this::resize),
-        Route.of("GET", "/exec/{id}/json", this::inspect),
-        Route.of("POST", "/containers/{id}/attach", this::attach),
-        Route.of("POST", "/containers/{id}/resize", this::resizeContainer));
+        operation("POST /containers/{id}/exec", "container.exec", ADMIN)
+            .takes(ExecConfig.class, ExecRoutes::read)
+            .answers(Reply.created(CreatedExec.class), this::createHere),
+        operation("POST /skein/v1/services/{id}/exec", "service.exec", DEPLOY)
+            .takes(ExecConfig.class, ExecRoutes::read)
+            .answers(Reply.created(CreatedExec.class), this::createAnywhere),
+        operation("POST /exec/{id}/start", "exec.start", DEPLOY)
+            .takes(ExecStart.class, ExecRoutes::readStart)
+            .audited(Audit.about(this::started))
+            .answers(LogStream.FRAMES.or(101), this::start),
+        operation("POST /exec/{id}/resize?h&w", "exec.resize", DEPLOY)
+            .audited(Audit.NEVER)
+            .answersEmpty(200, request -> find(request).resize(size(request))),
+        operation("GET /exec/{id}/json", "exec.inspect", DEPLOY)
+            .answers(ExecInfo.class, this::inspect),
+        operation(
+                "POST /containers/{id}/attach?stdin&stdout&stderr&logs&stream",
+                "container.attach",
+                ADMIN)
+            .answers(LogStream.FRAMES.or(101), this::attach),
+        operation("POST /containers/{id}/resize?h&w", "container.resize", ADMIN)
+            .audited(Audit.NEVER)
+            .answersEmpty(200, this::resizeContainer));
   }
 
-  private Response createHere(Request request) throws StatusException {
-    var container = containers.inspect(request);
+  private CreatedExec createHere(ApiRequest<ExecConfig> request) throws StatusException {
+    var container = containers.inspect(request.parameter("id"));
     if (!container.getState().getRunning()) {
       throw new ApiException(409, "container " + container.getId() + " is not running");
     }
-    return created(here(run(container.getId(), config(request)).build()));
+    return created(here(run(container.getId(), checked(request.body())).build()));
   }
 
-  private Response createAnywhere(Request request) {
+  private CreatedExec createAnywhere(ApiRequest<ExecConfig> request) {
     control.requireManager();
-    var run = run(request.parameter("id"), config(request)).build();
+    var run = run(request.parameter("id"), checked(request.body())).build();
     return created(new ExecStream(ExecGrpc.newBlockingV2Stub(leader), run, true));
   }
 
@@ -85,12 +107,15 @@ public final class ExecRoutes {
     return ExecRun.newBuilder().setId(containers.newId()).setTarget(target).setConfig(config);
   }
 
-  private static ExecConfig config(Request request) {
+  private static ExecConfig read(ApiRequest<?> request) {
     var json = request.json();
     // Docker's Python library and Portainer repeat the path's parameter.
     json.remove("Container");
     json.remove("id");
-    var config = AuditEntry.noted(ProtoJson.fromJson(json, ExecConfig.getDefaultInstance(), false));
+    return request.parse(json, ExecConfig.class);
+  }
+
+  private static ExecConfig checked(ExecConfig config) {
     if (config.getCmdCount() == 0) {
       throw badRequest("No exec command specified");
     }
@@ -103,7 +128,7 @@ public final class ExecRoutes {
     return config;
   }
 
-  private synchronized Response created(ExecStream exec) {
+  private synchronized CreatedExec created(ExecStream exec) {
     if (execs.size() == EXECS_MAX) {
       var oldest =
           execs.values().stream()
@@ -114,12 +139,10 @@ public final class ExecRoutes {
       execs.remove(oldest.run().getId());
     }
     execs.put(exec.run().getId(), exec);
-    var json = new JsonObject();
-    json.addProperty("Id", exec.run().getId());
-    return new Response.Json(201, json);
+    return CreatedExec.newBuilder().setId(exec.run().getId()).build();
   }
 
-  private synchronized ExecStream find(Request request) {
+  private synchronized ExecStream find(ApiRequest<?> request) {
     var exec = execs.get(request.parameter("id"));
     if (exec == null) {
       throw notFound("No such exec instance: " + request.parameter("id"));
@@ -127,22 +150,26 @@ public final class ExecRoutes {
     return exec;
   }
 
-  private Response start(Request request) throws Exception {
+  private synchronized @Nullable ExecRun started(ApiRequest<?> request) {
+    var exec = execs.get(request.parameter("id"));
+    return exec == null ? null : exec.run();
+  }
+
+  private static ExecStart readStart(ApiRequest<?> request) {
+    var detach = request.json().get("Detach") instanceof JsonPrimitive flag && flag.getAsBoolean();
+    return ExecStart.newBuilder().setDetach(detach).build();
+  }
+
+  private Response start(ApiRequest<ExecStart> request) throws Exception {
     var exec = find(request);
-    AuditEntry.noted(exec.run());
-    if (request.json().get("Detach") instanceof JsonPrimitive detach && detach.getAsBoolean()) {
+    if (request.body().getDetach()) {
       exec.startDetached();
       return new Response.Empty(200);
     }
     return exec.start(request.version());
   }
 
-  private Response resize(Request request) throws StatusException, InterruptedException {
-    find(request).resize(size(request));
-    return new Response.Empty(200);
-  }
-
-  private Response resizeContainer(Request request) throws StatusException {
+  private void resizeContainer(ApiRequest<?> request) throws StatusException {
     containers
         .call()
         .resize(
@@ -150,46 +177,43 @@ public final class ExecRoutes {
                 .setRef(request.parameter("id"))
                 .setSize(size(request))
                 .build());
-    return new Response.Empty(200);
   }
 
-  private static TerminalSize size(Request request) {
+  private static TerminalSize size(ApiRequest<?> request) {
     return TerminalSize.newBuilder()
         .setRows(extent(request, "h"))
         .setColumns(extent(request, "w"))
         .build();
   }
 
-  private static int extent(Request request, String name) {
-    var value = Queries.integer(request, name);
+  private static int extent(ApiRequest<?> request, String name) {
+    var value = request.integer(name);
     if (value == null || value < 0 || value > Character.MAX_VALUE) {
       throw badRequest("'" + name + "' must be a number from 0 to 65535");
     }
     return value;
   }
 
-  private Response inspect(Request request) {
+  private ExecInfo inspect(ApiRequest<?> request) {
     var exec = find(request);
     var config = exec.run().getConfig();
-    var arguments = new JsonArray();
-    config.getCmdList().stream().skip(1).forEach(arguments::add);
-    var process = new JsonObject();
-    process.addProperty("entrypoint", config.getCmd(0));
-    process.add("arguments", arguments);
-    process.addProperty("tty", config.getTty());
-    process.addProperty("user", config.getUser());
-    var json = new JsonObject();
-    json.addProperty("ID", exec.run().getId());
-    json.addProperty("ContainerID", exec.run().getTarget());
-    json.addProperty("Running", exec.isRunning());
-    json.addProperty("ExitCode", exec.exitCode());
-    json.addProperty("OpenStdin", config.getAttachStdin());
-    json.add("ProcessConfig", process);
-    return Response.json(json);
+    var info =
+        ExecInfo.newBuilder()
+            .setId(exec.run().getId())
+            .setContainerId(exec.run().getTarget())
+            .setRunning(exec.isRunning())
+            .setOpenStdin(config.getAttachStdin());
+    Optional.ofNullable(exec.exitCode()).ifPresent(info::setExitCode);
+    info.getProcessConfigBuilder()
+        .setEntrypoint(config.getCmd(0))
+        .addAllArguments(config.getCmdList().subList(1, config.getCmdCount()))
+        .setTty(config.getTty())
+        .setUser(config.getUser());
+    return info.build();
   }
 
-  private Response attach(Request request) throws Exception {
-    var container = containers.inspect(request);
+  private Response attach(ApiRequest<?> request) throws Exception {
+    var container = containers.inspect(request.parameter("id"));
     var config =
         ExecConfig.newBuilder()
             .setTty(container.getConfig().getTty())

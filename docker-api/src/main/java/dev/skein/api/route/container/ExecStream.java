@@ -108,8 +108,8 @@ final class ExecStream {
   }
 
   private BlockingClientCall<?, ExecOutput> begin() throws Exception {
-    // The command may outlive the request.
-    var call = Context.ROOT.call(() -> stub.run(run));
+    // The command may outlive the request, but keeps its principal.
+    var call = Context.current().fork().call(() -> stub.run(run));
     try {
       call.read();
       return call;
@@ -127,7 +127,8 @@ final class ExecStream {
 
   private void carry(
       BlockingClientCall<?, ExecOutput> call, Response.Source source, Response.Sink sink) {
-    var input = Thread.ofVirtual().name("api-exec-input").start(() -> carryInput(source, call));
+    var carrier = Context.current().fork().wrap(() -> carryInput(source, call));
+    var input = Thread.ofVirtual().name("api-exec-input").start(carrier);
     try {
       exitCode = carryOutput(call, endsWithClient() ? sink : forgiving(sink));
     } catch (IOException | InterruptedException clientGone) {

@@ -1,14 +1,19 @@
 package dev.skein.api.route.container;
 
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Operation.operation;
+
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiVersion;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Filter;
+import dev.skein.proto.v1.PrunedVolumes;
+import dev.skein.proto.v1.Volume;
+import dev.skein.proto.v1.VolumeList;
 import dev.skein.proto.v1.VolumeQuery;
 import dev.skein.proto.v1.VolumeRef;
 import dev.skein.proto.v1.VolumesGrpc;
@@ -17,44 +22,37 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// `/volumes`: the volumes of this node.
-public final class VolumeRoutes {
+public record VolumeRoutes(LocalNode node) {
 
   /// Older clients expect that pruning removes named volumes too.
   private static final ApiVersion PRUNES_ANONYMOUS = new ApiVersion(42);
 
-  private final LocalNode node;
-
-  public VolumeRoutes(LocalNode node) {
-    this.node = node;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/volumes", this::list),
-        Route.of("POST", "/volumes/create", this::create),
-        Route.of("POST", "/volumes/prune", this::prune),
-        Route.of("GET", "/volumes/{name}", this::inspect),
-        Route.of("DELETE", "/volumes/{name}", this::remove));
+        operation("GET /volumes?filters", "volume.list", ADMIN)
+            .answers(VolumeList.class, request -> volumes().list(query(request).build())),
+        operation("POST /volumes/create", "volume.create", ADMIN)
+            .takes(CreateVolumeRequest.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answers(Reply.created(Volume.class), this::create),
+        operation("POST /volumes/prune?filters", "volume.prune", ADMIN)
+            .answers(PrunedVolumes.class, this::prune),
+        operation("GET /volumes/{name}", "volume.inspect", ADMIN)
+            .answers(Volume.class, request -> volumes().get(named(request))),
+        operation("DELETE /volumes/{name}?force", "volume.remove", ADMIN)
+            .answersEmpty(204, this::remove));
   }
 
   private VolumesGrpc.VolumesBlockingV2Stub volumes() {
     return VolumesGrpc.newBlockingV2Stub(node.requireLocal());
   }
 
-  private Response list(Request request) throws StatusException {
-    return Response.json(ProtoJson.toJson(volumes().list(query(request).build())));
+  private Volume create(ApiRequest<CreateVolumeRequest> request) throws StatusException {
+    var asked = request.body();
+    return volumes().create(asked);
   }
 
-  private Response create(Request request) throws StatusException {
-    var asked = Queries.body(request, CreateVolumeRequest.getDefaultInstance());
-    return new Response.Json(201, ProtoJson.toJson(volumes().create(asked)));
-  }
-
-  private Response inspect(Request request) throws StatusException {
-    return Response.json(ProtoJson.toJson(volumes().get(named(request))));
-  }
-
-  private Response remove(Request request) throws StatusException {
+  private void remove(ApiRequest<?> request) throws StatusException {
     try {
       volumes().remove(named(request));
     } catch (StatusException e) {
@@ -62,22 +60,21 @@ public final class VolumeRoutes {
         throw e;
       }
     }
-    return new Response.Empty(204);
   }
 
-  private Response prune(Request request) throws StatusException {
+  private PrunedVolumes prune(ApiRequest<?> request) throws StatusException {
     var query = query(request);
     if (request.version().compareTo(PRUNES_ANONYMOUS) < 0) {
       query.addFilters(Filter.newBuilder().setName("all").addValues("true"));
     }
-    return Response.json(ProtoJson.toJson(volumes().prune(query.build())));
+    return volumes().prune(query.build());
   }
 
-  private static VolumeQuery.Builder query(Request request) {
-    return VolumeQuery.newBuilder().addAllFilters(Queries.filters(request));
+  private static VolumeQuery.Builder query(ApiRequest<?> request) {
+    return VolumeQuery.newBuilder().addAllFilters(request.filters());
   }
 
-  private static VolumeRef named(Request request) {
+  private static VolumeRef named(ApiRequest<?> request) {
     return VolumeRef.newBuilder().setName(request.parameter("name")).build();
   }
 }

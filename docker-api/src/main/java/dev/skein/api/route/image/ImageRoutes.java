@@ -1,20 +1,28 @@
 package dev.skein.api.route.image;
 
-import com.google.gson.JsonArray;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.api.backend.Host;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Failures;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
+import dev.skein.proto.v1.ApiError;
+import dev.skein.proto.v1.ImageDetail;
+import dev.skein.proto.v1.ImageInfo;
 import dev.skein.proto.v1.ImageQuery;
 import dev.skein.proto.v1.ImageRef;
+import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.proto.v1.ImagesGrpc;
+import dev.skein.proto.v1.PullLine;
 import dev.skein.proto.v1.RegistryRequest;
 import io.grpc.Channel;
 import io.grpc.Status;
@@ -28,7 +36,7 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /// `/images`: the images of this node.
-public final class ImageRoutes {
+public record ImageRoutes(LocalNode node) {
   /// Fields of an image's configuration, with the names that Docker's API gives them.
   private static final Map<String, String> INSPECTED =
       new TreeMap<>(
@@ -44,66 +52,39 @@ public final class ImageRoutes {
               "config",
               "Config"));
 
-  private final LocalNode node;
-
-  public ImageRoutes(LocalNode node) {
-    this.node = node;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/images/json", this::list),
-        Route.of("POST", "/images/create", this::pull),
-        Route.of("POST", "/images/prune", this::prune),
-        Route.of("GET", "/images/{name...}/json", this::inspect),
-        Route.of("DELETE", "/images/{name...}", this::remove),
-        Route.of("GET", "/images/{name...}", ImageRoutes::refuse),
-        Route.of("POST", "/images/{name...}", ImageRoutes::refuse));
-  }
-
-  private static Response refuse(Request request) {
-    throw ApiException.unsupported(
-        "a Skein node pulls, lists, inspects and removes images; use another tool to make or move"
-            + " them");
+        operation("GET /images/json?filters", "image.list", VIEW)
+            .answers(
+                Reply.list(ImageInfo.class),
+                request -> summaries(node.requireLocal(), query(request))),
+        operation("POST /images/create?fromImage&tag&platform", "image.create", ADMIN)
+            .answers(Reply.lines(PullLine.class), this::pull),
+        operation("POST /images/prune?filters", "image.prune", ADMIN)
+            .answers(ImageRemoval.class, request -> images().prune(query(request))),
+        operation("GET /images/{name...}/json", "image.inspect", ADMIN)
+            .answers(Reply.view(ImageDetail.class), this::inspect),
+        operation("DELETE /images/{name...}?force", "image.remove", ADMIN)
+            .answers(Reply.list(ImageRemoval.Step.class), this::remove));
   }
 
   private ImagesGrpc.ImagesBlockingV2Stub images() {
     return ImagesGrpc.newBlockingV2Stub(node.requireLocal());
   }
 
-  private static ImageQuery query(Request request) {
-    return ImageQuery.newBuilder().addAllFilters(Queries.filters(request)).build();
+  private static ImageQuery query(ApiRequest<?> request) {
+    return ImageQuery.newBuilder().addAllFilters(request.filters()).build();
   }
 
-  private static ImageRef ref(Request request) {
-    return ImageRef.newBuilder()
-        .setRef(request.parameter("name"))
-        .setForce(request.flag("force"))
-        .build();
+  /// A node's images, as Docker lists them.
+  public static List<ImageInfo> summaries(Channel local, ImageQuery query) throws StatusException {
+    return ImagesGrpc.newBlockingV2Stub(local).list(query).getImagesList().stream()
+        .map(image -> image.toBuilder().setParentId("").setVirtualSize(image.getSize()).build())
+        .toList();
   }
 
-  private Response list(Request request) throws StatusException {
-    return Response.json(summaries(node.requireLocal(), query(request)));
-  }
-
-  /// All images of a node, as Docker lists them.
-  public static JsonArray summaries(Channel local) throws StatusException {
-    return summaries(local, ImageQuery.getDefaultInstance());
-  }
-
-  private static JsonArray summaries(Channel local, ImageQuery query) throws StatusException {
-    var list = new JsonArray();
-    for (var image : ImagesGrpc.newBlockingV2Stub(local).list(query).getImagesList()) {
-      var json = ProtoJson.toJson(image);
-      json.addProperty("ParentId", "");
-      json.addProperty("VirtualSize", image.getSize());
-      list.add(json);
-    }
-    return list;
-  }
-
-  private Response inspect(Request request) throws StatusException {
-    var image = images().get(ref(request));
+  private Response inspect(ApiRequest<?> request) throws StatusException {
+    var image = images().get(ImageRef.newBuilder().setRef(request.parameter("name")).build());
     var document = JsonParser.parseString(image.getDocument()).getAsJsonObject();
     var json = ProtoJson.toJson(image);
     json.keySet().retainAll(Set.of("Id", "RepoTags", "RepoDigests", "Size"));
@@ -123,17 +104,15 @@ public final class ImageRoutes {
     return Response.json(json);
   }
 
-  private Response remove(Request request) throws StatusException {
-    return Response.json(ProtoJson.toJson(images().remove(ref(request))).get("ImagesDeleted"));
-  }
-
-  private Response prune(Request request) throws StatusException {
-    return Response.json(ProtoJson.toJson(images().prune(query(request))));
+  private List<ImageRemoval.Step> remove(ApiRequest<?> request) throws StatusException {
+    var ref =
+        ImageRef.newBuilder().setRef(request.parameter("name")).setForce(request.flag("force"));
+    return images().remove(ref.build()).getImagesDeletedList();
   }
 
   /// As with Docker, a failure before the first line is the answer's status, and a later one its
   /// last line.
-  private Response pull(Request request) throws StatusException, InterruptedException {
+  private Response.Body pull(ApiRequest<?> request) throws StatusException, InterruptedException {
     var call =
         images()
             .pull(
@@ -142,22 +121,19 @@ public final class ImageRoutes {
                     .setAuth(RegistryRoutes.auth(request))
                     .build());
     var first = firstLine(call);
-    return new Response.Stream(
-        "application/json",
-        sink -> {
-          try {
-            for (var line = first; line != null; line = call.read()) {
-              sink.write(line(object("status", line.getStatus())));
-            }
-          } catch (StatusException e) {
-            var message = Failures.message(e.getStatus());
-            var error = object("error", message);
-            error.add("errorDetail", object("message", message));
-            sink.write(line(error));
-          } finally {
-            call.cancel("the answer has ended", null);
-          }
-        });
+    return sink -> {
+      try {
+        for (var line = first; line != null; line = call.read()) {
+          sink.write(line(PullLine.newBuilder().setStatus(line.getStatus())));
+        }
+      } catch (StatusException e) {
+        var message = Failures.message(e.getStatus());
+        var detail = ApiError.newBuilder().setMessage(message);
+        sink.write(line(PullLine.newBuilder().setError(message).setErrorDetail(detail)));
+      } finally {
+        call.cancel("the answer has ended", null);
+      }
+    };
   }
 
   /// A registry's refusal is answered with 404. After a 401, `docker pull` hides the message and
@@ -174,7 +150,7 @@ public final class ImageRoutes {
     }
   }
 
-  private static String pulled(Request request) {
+  private static String pulled(ApiRequest<?> request) {
     var name = request.query("fromImage");
     if (name == null) {
       throw ApiException.badRequest("fromImage is missing: images come from registries only");
@@ -190,13 +166,7 @@ public final class ImageRoutes {
         : name.replaceFirst("(:[\\w.-]+)?(@.*)?$", "") + (tag.contains(":") ? "@" : ":") + tag;
   }
 
-  private static JsonObject object(String name, String value) {
-    var json = new JsonObject();
-    json.addProperty(name, value);
-    return json;
-  }
-
-  private static byte[] line(JsonObject json) {
-    return (json + "\r\n").getBytes(StandardCharsets.UTF_8);
+  private static byte[] line(PullLine.Builder line) {
+    return (ProtoJson.toJson(line.build()) + "\r\n").getBytes(StandardCharsets.UTF_8);
   }
 }

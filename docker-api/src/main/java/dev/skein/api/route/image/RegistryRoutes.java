@@ -1,17 +1,21 @@
 package dev.skein.api.route.image;
 
-import com.google.gson.JsonArray;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Operation.operation;
+
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
 import dev.skein.model.RegistryAuths;
+import dev.skein.proto.v1.Distribution;
 import dev.skein.proto.v1.ImagesGrpc;
+import dev.skein.proto.v1.LoginStatus;
 import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.RegistryLogin;
 import dev.skein.proto.v1.RegistryRequest;
 import io.grpc.StatusException;
 import java.nio.charset.StandardCharsets;
@@ -19,21 +23,19 @@ import java.util.Base64;
 import java.util.List;
 
 /// `/auth` and `/distribution`: the daemon asks a registry for its client.
-public final class RegistryRoutes {
-  private final LocalNode node;
+public record RegistryRoutes(LocalNode node) {
 
-  public RegistryRoutes(LocalNode node) {
-    this.node = node;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("POST", "/auth", this::login),
-        Route.of("GET", "/distribution/{name...}/json", this::distribution));
+        operation("POST /auth", "auth", DEPLOY)
+            .takes(RegistryLogin.class)
+            .answers(LoginStatus.class, this::login),
+        operation("GET /distribution/{name...}/json", "image.resolve", DEPLOY)
+            .answers(Distribution.class, this::distribution));
   }
 
   /// The login in a request's `X-Registry-Auth`; empty without one.
-  public static RegistryAuth auth(Request request) {
+  public static RegistryAuth auth(ApiRequest<?> request) {
     if (request.registryAuth().isEmpty()) {
       return RegistryAuths.NONE;
     }
@@ -65,7 +67,8 @@ public final class RegistryRoutes {
         .orElse("");
   }
 
-  private Response login(Request request) throws StatusException {
+  private LoginStatus login(ApiRequest<?> request) throws StatusException {
+    // Read as leniently as the header.
     var body = request.json();
     var _ =
         ImagesGrpc.newBlockingV2Stub(node.requireLocal())
@@ -74,33 +77,24 @@ public final class RegistryRoutes {
                     .setName(field(body, "serveraddress"))
                     .setAuth(auth(body))
                     .build());
-    var json = new JsonObject();
-    json.addProperty("Status", "Login Succeeded");
-    return Response.json(json);
+    return LoginStatus.newBuilder().setStatus("Login Succeeded").build();
   }
 
-  private Response distribution(Request request) throws StatusException {
+  private Distribution distribution(ApiRequest<?> request) throws StatusException {
     var name = request.parameter("name");
-    var descriptor = new JsonObject();
-    var platforms = new JsonArray();
+    var found = Distribution.newBuilder();
+    var manifest = found.getManifestBuilder();
     // For processes, an empty digest keeps Docker's client from warning that there is none.
     if (!ProcessImage.matches(name)) {
       var image =
           ImagesGrpc.newBlockingV2Stub(node.requireLocal())
               .resolve(RegistryRequest.newBuilder().setName(name).setAuth(auth(request)).build());
-      descriptor.addProperty("mediaType", image.getMediaType());
-      descriptor.addProperty("digest", image.getDigest());
-      descriptor.addProperty("size", image.getSize());
-      for (var platform : image.getPlatformsList()) {
-        var each = new JsonObject();
-        each.addProperty("architecture", platform.getArchitecture());
-        each.addProperty("os", platform.getOs());
-        platforms.add(each);
+      manifest.setMediaType(image.getMediaType()).setDigest(image.getDigest());
+      manifest.setSize(image.getSize());
+      for (var each : image.getPlatformsList()) {
+        found.addPlatformsBuilder().setArchitecture(each.getArchitecture()).setOs(each.getOs());
       }
     }
-    var json = new JsonObject();
-    json.add("Descriptor", descriptor);
-    json.add("Platforms", platforms);
-    return Response.json(json);
+    return found.build();
   }
 }

@@ -1,15 +1,19 @@
 package dev.skein.api.route.log;
 
 import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.Operation.operation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Failures;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogsRequest;
@@ -28,29 +32,38 @@ import java.util.regex.Pattern;
 /// with an error. With `warnings=1` each is sent at once. With `names=1` the details include the
 /// task's name, and a follower gets lines that stay unfinished. With `notices=1`, frames of stream
 /// 4 tell what is no failure, and tell a follower each warning when it arises.
-public final class LogStream {
+///
+/// @param kind of the object in the path
+public record LogStream(ControlClient control, ObjectKind kind) {
   public static final byte STDOUT = 1;
   public static final byte STDERR = 2;
   public static final byte SYSTEM_ERROR = 3;
+  /// The query parameters of all logs.
+  public static final String OPTIONS = "?follow&tail&stdout&stderr&since&until&timestamps";
+
+  private static final String FRAMED = "application/vnd.docker.multiplexed-stream";
+  private static final String RAW = "application/vnd.docker.raw-stream";
+
+  /// The answer with a log, or with a command's output.
+  public static final Reply<Response> FRAMES = Reply.bytes(FRAMED, RAW);
+
   private static final byte NOTICE = 4;
   private static final int FRAME_HEADER_BYTES = 8;
   private static final int MAX_WARNINGS = 100;
   private static final Pattern TAIL = Pattern.compile("-?[0-9]{1,9}");
 
-  private final ControlClient control;
-  private final ObjectKind kind;
-
-  /// @param kind of the object in the path
-  public LogStream(ControlClient control, ObjectKind kind) {
-    this.control = control;
-    this.kind = kind;
+  /// The operation at a path that has the parameter `id`.
+  public Operation<?, ?> declared(String path, String action) {
+    return operation("GET " + path + OPTIONS + "&details&names&warnings&notices", action, INSPECT)
+        .forDocker(Quirk.UNFRAMES_TERMINAL_LOGS)
+        .answers(FRAMES, this::handle);
   }
 
-  public Response handle(Request request) throws StatusException {
+  private Response handle(ApiRequest<?> request) throws StatusException {
     var options = options(request);
     // Fail now if the object is missing: a started stream can't change its status.
     var found = control.get(kind, request.parameter("id"));
-    var framed = !hasTerminal(found) || !request.isDockers();
+    var framed = !hasTerminal(found) || !request.has(Quirk.UNFRAMES_TERMINAL_LOGS);
     var logs =
         LogsRequest.newBuilder()
             .setRef(id(found))
@@ -115,14 +128,14 @@ public final class LogStream {
     }
   }
 
+  /// The media type that a client of this version expects.
+  ///
   /// @param framed false for the output of a terminal
   public static String contentType(ApiVersion version, boolean framed) {
-    return framed && version.compareTo(ApiVersion.MULTIPLEXED_STREAM) >= 0
-        ? "application/vnd.docker.multiplexed-stream"
-        : "application/vnd.docker.raw-stream";
+    return framed && version.compareTo(ApiVersion.MULTIPLEXED_STREAM) >= 0 ? FRAMED : RAW;
   }
 
-  public static LogOptions options(Request request) {
+  public static LogOptions options(ApiRequest<?> request) {
     var options =
         LogOptions.newBuilder()
             .setFollow(request.flag("follow"))
@@ -132,11 +145,11 @@ public final class LogStream {
     if (!options.getStdout() && !options.getStderr()) {
       throw badRequest("Bad parameters: you must choose at least one stream");
     }
-    var since = Queries.time(request, "since");
+    var since = request.time("since");
     if (since != null) {
       options.setSince(since);
     }
-    var until = Queries.time(request, "until");
+    var until = request.time("until");
     // Docker's clients send 0 for "no end".
     if (until != null && !until.equals(Timestamp.getDefaultInstance())) {
       options.setUntil(until);
@@ -144,7 +157,7 @@ public final class LogStream {
     return options.build();
   }
 
-  private static long tail(Request request) {
+  private static long tail(ApiRequest<?> request) {
     var text = request.query("tail");
     if (text == null || text.equals("all")) {
       return -1;

@@ -2,25 +2,27 @@ package dev.skein.api.route.network;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.notFound;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Empty;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalContainers;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.AuditEntry;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.CreatedNetwork;
 import dev.skein.proto.v1.DiagnoseRequest;
+import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.JoinedNetworksGrpc;
 import dev.skein.proto.v1.JoinedNetworksRequest;
@@ -29,7 +31,9 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.NetworkDoctorGrpc;
 import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.NetworkView;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.PrunedNetworks;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.state.Kinds;
 import io.grpc.Status;
@@ -42,42 +46,45 @@ import java.util.stream.Stream;
 
 /// `/networks`. Every node shows its own bridge networks. A manager adds the cluster's networks;
 /// any other node those that it has joined.
-public final class NetworkRoutes {
+public record NetworkRoutes(
+    ControlClient control, LocalNode node, LocalContainers containers, InstantSource clock) {
   private static final ObjectKind KIND = ObjectKind.OBJECT_KIND_NETWORK;
   private static final String COMPOSE_LABEL = "com.docker.compose.network";
 
-  private final ControlClient control;
-  private final LocalNode node;
-  private final LocalContainers containers;
-  private final InstantSource clock;
-
-  public NetworkRoutes(
-      ControlClient control, LocalNode node, LocalContainers containers, InstantSource clock) {
-    this.containers = containers;
-    this.control = control;
-    this.node = node;
-    this.clock = clock;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/networks", this::list),
-        Route.of("GET", "/skein/v1/network-doctor", _ -> diagnose()),
-        Route.of("POST", "/networks/create", this::create),
-        Route.of("POST", "/networks/prune", this::prune),
-        Route.of("GET", "/networks/{id}", this::inspect),
-        Route.of("POST", "/networks/{id}/connect", this::connect),
-        Route.of("POST", "/networks/{id}/disconnect", this::disconnect),
-        Route.of("DELETE", "/networks/{id}", this::remove));
+        operation("GET /networks?filters", "network.list", VIEW)
+            .answers(Reply.list(NetworkView.class), this::list),
+        operation("GET /skein/v1/network-doctor", "network.doctor", ADMIN)
+            .answers(Diagnosis.class, _ -> diagnose()),
+        operation("POST /networks/create", "network.create", DEPLOY)
+            .takes(NetworkSpec.class, this::spec)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.MAKES_NETWORKS_ATTACHABLE)
+            .answers(Reply.created(CreatedNetwork.class), this::create),
+        operation("POST /networks/prune?filters", "network.prune", ADMIN)
+            .answers(PrunedNetworks.class, this::prune),
+        operation("GET /networks/{id}?scope&verbose", "network.inspect", VIEW)
+            .answers(NetworkView.class, this::inspect),
+        operation("POST /networks/{id}/connect", "network.connect", ADMIN)
+            .takes(ContainerConnection.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answersEmpty(200, request -> containers.call().connect(connection(request))),
+        operation("POST /networks/{id}/disconnect", "network.disconnect", ADMIN)
+            .takes(ContainerConnection.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answersEmpty(200, request -> containers.call().disconnect(connection(request))),
+        operation("DELETE /networks/{id}", "network.remove", DEPLOY)
+            .answersEmpty(204, request -> request.answerAt(remove(request.parameter("id")))));
   }
 
-  private Response diagnose() throws StatusException {
+  private Diagnosis diagnose() throws StatusException {
     var doctor = NetworkDoctorGrpc.newBlockingV2Stub(node.requireLocal());
-    return Response.json(ProtoJson.toJson(doctor.diagnose(DiagnoseRequest.getDefaultInstance())));
+    return doctor.diagnose(DiagnoseRequest.getDefaultInstance());
   }
 
-  private Response list(Request request) throws StatusException, InterruptedException {
-    var filters = Queries.filters(request);
+  private List<NetworkView> list(ApiRequest<?> request)
+      throws StatusException, InterruptedException {
+    var filters = request.filters();
     var chosen = NetworkFilter.of(filters, NetworkFilter.OF_LIST, clock.instant());
     var dangling =
         filters.stream().filter(each -> each.getName().equals(NetworkFilter.DANGLING)).toList();
@@ -86,13 +93,11 @@ public final class NetworkRoutes {
             ? ofCluster(dangling)
             : ofNode().map(NetworkDelta::getNetwork).filter(_ -> matches(dangling, false));
     var own = bridges().stream().filter(each -> matches(dangling, each.getEndpointsCount() == 0));
-    var networks = Stream.concat(shared, own.map(NetworkDelta::getNetwork));
-    var json = new JsonArray();
-    networks
+    return Stream.concat(shared, own.map(NetworkDelta::getNetwork))
         .filter(chosen)
         .sorted(Comparator.comparing(network -> network.getSpec().getName()))
-        .forEach(network -> json.add(NetworkViews.summary(network)));
-    return Response.json(json);
+        .map(network -> NetworkViews.summary(network).build())
+        .toList();
   }
 
   private static boolean matches(List<Filter> dangling, boolean unused) {
@@ -134,7 +139,7 @@ public final class NetworkRoutes {
     return Stream.concat(predefined, joined.getNetworksList().stream());
   }
 
-  private Response inspect(Request request) throws StatusException {
+  private NetworkView inspect(ApiRequest<?> request) throws StatusException {
     var ref = request.parameter("id");
     var detail = find(ref);
     var scope = request.query("scope");
@@ -144,8 +149,7 @@ public final class NetworkRoutes {
         && !Networks.isLocal(detail.getNetwork().getId())) {
       throw notFound("network " + ref + " not found");
     }
-    return Response.json(
-        NetworkViews.inspected(detail, node.info().getNodeId(), request.flag("verbose")));
+    return NetworkViews.inspected(detail, node.info().getNodeId(), request.flag("verbose"));
   }
 
   /// A bridge network with exactly this name or id is found without the managers.
@@ -187,20 +191,10 @@ public final class NetworkRoutes {
     return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
   }
 
-  private Response connect(Request request) throws StatusException {
-    containers.call().connect(connection(request));
-    return new Response.Empty(200);
-  }
-
-  private Response disconnect(Request request) throws StatusException {
-    containers.call().disconnect(connection(request));
-    return new Response.Empty(200);
-  }
-
   /// Containers know their networks by name. A worker knows only the overlay networks that it has
   /// joined, and a stopped container may name a network that is gone.
-  private ContainerConnection connection(Request request) {
-    var connection = Queries.body(request, ContainerConnection.getDefaultInstance()).toBuilder();
+  private ContainerConnection connection(ApiRequest<ContainerConnection> request) {
+    var connection = request.body().toBuilder();
     var ref = request.parameter("id");
     try {
       return connection.setNetwork(find(ref).getNetwork().getSpec().getName()).build();
@@ -209,9 +203,8 @@ public final class NetworkRoutes {
     }
   }
 
-  private Response create(Request request) throws StatusException {
-    var spec = spec(request);
-    var json = new JsonObject();
+  private CreatedNetwork create(ApiRequest<NetworkSpec> request) throws StatusException {
+    var spec = request.body();
     if (spec.getDriver().equals(Networks.BRIDGE)) {
       var state = node.replica();
       if (state != null && state.byName(Kinds.NETWORK, spec.getName()) != null) {
@@ -219,9 +212,7 @@ public final class NetworkRoutes {
       }
       var id = containers.newId();
       containers.call().createNetwork(Network.newBuilder().setId(id).setSpec(spec).build());
-      json.addProperty("Id", id);
-      json.addProperty("Warning", "");
-      return new Response.Json(201, json);
+      return CreatedNetwork.newBuilder().setId(id).build();
     }
     if (exactly(bridges(), spec.getName()).isPresent()) {
       throw nameInUse(spec);
@@ -229,9 +220,9 @@ public final class NetworkRoutes {
     var asked = CreateObjectRequest.newBuilder();
     asked.getObjectBuilder().getNetworkBuilder().setSpec(spec);
     var created = control.call().createObject(asked.build());
-    json.addProperty("Id", created.getId());
-    json.addProperty("Warning", String.join("; ", created.getWarningsList()));
-    return new Response.Json(201, json).at(created.getIndex());
+    request.answerAt(created.getIndex());
+    var warning = String.join("; ", created.getWarningsList());
+    return CreatedNetwork.newBuilder().setId(created.getId()).setWarning(warning).build();
   }
 
   private static ApiException nameInUse(NetworkSpec spec) {
@@ -239,7 +230,7 @@ public final class NetworkRoutes {
   }
 
   /// The request's spec, with the driver that it gets.
-  private NetworkSpec spec(Request request) {
+  private NetworkSpec spec(ApiRequest<?> request) {
     var body = request.json();
     var scope = body.remove("Scope") instanceof JsonPrimitive given ? given.getAsString() : "";
     if (body.remove("EnableIPv4") instanceof JsonPrimitive ipv4 && !ipv4.getAsBoolean()) {
@@ -247,16 +238,14 @@ public final class NetworkRoutes {
     }
     // Names are always unique.
     body.remove("CheckDuplicate");
-    var spec =
-        ProtoJson.fromJson(body, NetworkSpec.getDefaultInstance(), request.isDockers()).toBuilder();
+    var spec = request.parse(body, NetworkSpec.class).toBuilder();
     if (spec.getDriver().isEmpty() && isMeantForThisNode(spec.build(), scope)) {
       spec.setDriver(Networks.BRIDGE);
     } else if (spec.getDriver().isEmpty()
-        && request.isDockers()
+        && request.has(Quirk.MAKES_NETWORKS_ATTACHABLE)
         && scope.isEmpty()
         && !spec.getIngress()
         && !body.has("Attachable")) {
-      // In Docker this is a bridge network, so the client may start containers in it.
       spec.setAttachable(true);
     }
     var own = spec.getDriver().equals(Networks.BRIDGE) ? "local" : "swarm";
@@ -264,7 +253,7 @@ public final class NetworkRoutes {
       throw badRequest(
           "invalid scope \"%s\": this network's driver has the scope %s".formatted(scope, own));
     }
-    return AuditEntry.noted(spec.build());
+    return spec.build();
   }
 
   /// On a manager, a network without a driver is an overlay network, because clients go on to start
@@ -278,17 +267,16 @@ public final class NetworkRoutes {
         : !spec.getIngress();
   }
 
-  private Response remove(Request request) throws StatusException {
-    var ref = request.parameter("id");
+  /// Returns the Raft index of the change, or 0 for a bridge network.
+  private long remove(String ref) throws StatusException {
     var bridges = bridges();
     if (exactly(bridges, ref).or(() -> byPrefix(bridges, ref)).isPresent()
         || node.info().getLocalNodeState() == LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
-      return new Response.Empty(204).at(remove(find(ref).getNetwork()));
+      return remove(find(ref).getNetwork());
     }
-    return new Response.Empty(204).at(removeFromCluster(ref));
+    return removeFromCluster(ref);
   }
 
-  /// Returns the Raft index of the change, or 0 for a bridge network.
   private long remove(Network network) throws StatusException {
     if (NetworkViews.isBridge(network)) {
       containers.call().removeNetwork(network);
@@ -302,9 +290,8 @@ public final class NetworkRoutes {
     return control.call().removeObject(removal.build()).getIndex();
   }
 
-  private Response prune(Request request) throws StatusException, InterruptedException {
-    var chosen =
-        NetworkFilter.of(Queries.filters(request), NetworkFilter.OF_PRUNE, clock.instant());
+  private PrunedNetworks prune(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var chosen = NetworkFilter.of(request.filters(), NetworkFilter.OF_PRUNE, clock.instant());
     var dangling = Filter.newBuilder().setName(NetworkFilter.DANGLING).addValues("true").build();
     // `docker system prune` asks workers too, which hold no unused overlay networks.
     var unused =
@@ -313,12 +300,12 @@ public final class NetworkRoutes {
                 .filter(each -> each.getEndpointsCount() == 0)
                 .map(NetworkDelta::getNetwork),
             node.info().getControlAvailable() ? ofCluster(List.of(dangling)) : Stream.of());
-    var deleted = new JsonArray();
+    var pruned = PrunedNetworks.newBuilder();
     var index = 0L;
     for (var network : unused.filter(chosen).toList()) {
       try {
         index = Math.max(index, remove(network));
-        deleted.add(network.getSpec().getName());
+        pruned.addNetworksDeleted(network.getSpec().getName());
       } catch (StatusException e) {
         // Someone may have removed the network, or begun to use it, since it was listed.
         var code = e.getStatus().getCode();
@@ -329,8 +316,7 @@ public final class NetworkRoutes {
         }
       }
     }
-    var json = new JsonObject();
-    json.add("NetworksDeleted", deleted);
-    return Response.json(json).at(index);
+    request.answerAt(index);
+    return pruned.build();
   }
 }

@@ -5,10 +5,12 @@ import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
+import dev.skein.proto.v1.Added;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkService;
+import dev.skein.proto.v1.NetworkView;
 import dev.skein.proto.v1.Task;
 import java.util.List;
 import java.util.Map;
@@ -32,89 +34,76 @@ public final class NetworkViews {
         && !Networks.isLocal(network.getId());
   }
 
-  static JsonObject summary(Network network) {
+  static NetworkView.Builder summary(Network network) {
     var spec = network.getSpec();
-    var json = new JsonObject();
-    json.addProperty("Name", spec.getName());
-    json.addProperty("Id", network.getId());
-    json.addProperty("Created", ProtoJson.rfc3339(network.getCreatedAt()));
-    json.addProperty("Scope", scope(network));
-    json.addProperty("Driver", spec.getDriver());
-    json.addProperty("EnableIPv4", true);
-    json.addProperty("EnableIPv6", spec.getEnableIpv6());
-    var ipam = object(Map.of("Driver", "default"));
-    ipam.add("Config", subnets(network));
-    json.add("IPAM", ipam);
-    json.addProperty("Internal", spec.getInternal());
-    json.addProperty("Attachable", spec.getAttachable());
-    json.addProperty("Ingress", spec.getIngress());
-    json.add("ConfigFrom", object(Map.of("Network", "")));
-    json.addProperty("ConfigOnly", false);
-    json.add("Containers", new JsonObject());
-    json.add("Options", options(network));
-    json.add("Labels", object(spec.getLabelsMap()));
-    return json;
+    return NetworkView.newBuilder()
+        .setName(spec.getName())
+        .setId(network.getId())
+        .setCreated(network.getCreatedAt())
+        .setScope(scope(network))
+        .setDriver(spec.getDriver())
+        .setEnableIpv4(true)
+        .setEnableIpv6(spec.getEnableIpv6())
+        .setIpam(
+            NetworkView.Ipam.newBuilder()
+                .setDriver("default")
+                .addAllConfig(network.getSubnetsList()))
+        .setInternal(spec.getInternal())
+        .setAttachable(spec.getAttachable())
+        .setIngress(spec.getIngress())
+        .setConfigFrom(NetworkView.ConfigFrom.getDefaultInstance())
+        .putAllOptions(options(network))
+        .putAllLabels(spec.getLabelsMap());
   }
 
   /// Adds this node's endpoints and the network's nodes; if verbose, all services with their tasks.
-  static JsonObject inspected(NetworkDelta detail, String nodeId, boolean verbose) {
-    var json = summary(detail.getNetwork());
+  static NetworkView inspected(NetworkDelta detail, String nodeId, boolean verbose) {
+    var view = summary(detail.getNetwork());
     var bridge = isBridge(detail.getNetwork());
     var nodes = new TreeMap<String, String>();
     for (var endpoint : detail.getEndpointsList()) {
       nodes.put(endpoint.getNodeId(), endpoint.getNodeAddr());
       if (bridge || endpoint.getNodeId().equals(nodeId)) {
-        var container = endpoint(endpoint);
-        container.addProperty("IPv4Address", address(detail.getNetwork(), endpoint, 0));
-        container.addProperty("IPv6Address", address(detail.getNetwork(), endpoint, 1));
-        json.getAsJsonObject("Containers").add(endpoint.getId(), container);
+        var container =
+            NetworkView.Container.newBuilder()
+                .setName(first(endpoint.getNamesList()))
+                .setEndpointId(endpoint.getId())
+                .setIpv4Address(address(detail.getNetwork(), endpoint, 0))
+                .setIpv6Address(address(detail.getNetwork(), endpoint, 1));
+        view.putContainers(endpoint.getId(), container.build());
       }
     }
     if (bridge) {
-      return json;
+      return view.build();
     }
-    var peers = new JsonArray();
-    nodes.forEach((id, address) -> peers.add(object(Map.of("Name", id, "IP", address))));
-    json.add("Peers", peers);
+    var peers = view.getPeersBuilder();
+    nodes.forEach((id, address) -> peers.addElementsBuilder().setName(id).setIp(address));
     if (verbose) {
-      var services = new JsonObject();
-      detail
-          .getServicesList()
-          .forEach(each -> services.add(each.getNames(0), service(each, detail)));
-      json.add("Services", services);
-    }
-    return json;
-  }
-
-  private static JsonObject service(NetworkService service, NetworkDelta detail) {
-    var json = object(Map.of("VIP", first(service.getVirtualIpsList())));
-    var ports = new JsonArray();
-    for (var port : service.getPortsList()) {
-      ports.add("Target: %d, Publish: %d".formatted(port.getTargetPort(), port.getPublishedPort()));
-    }
-    json.add("Ports", ports);
-    var tasks = new JsonArray();
-    for (var endpoint : detail.getEndpointsList()) {
-      if (endpoint.getServiceId().equals(service.getServiceId())) {
-        var task = endpoint(endpoint);
-        task.addProperty("EndpointIP", endpoint.getAddresses(0));
-        task.add(
-            "Info",
-            object(
-                Map.of(
-                    "Host IP",
-                    endpoint.getNodeAddr(),
-                    "Ready",
-                    String.valueOf(endpoint.getReady()))));
-        tasks.add(task);
+      var services = view.getServicesBuilder();
+      for (var service : detail.getServicesList()) {
+        services.putElements(service.getNames(0), service(service, detail));
       }
     }
-    json.add("Tasks", tasks);
-    return json;
+    return view.build();
   }
 
-  private static JsonObject endpoint(NetworkEndpoint endpoint) {
-    return object(Map.of("Name", first(endpoint.getNamesList()), "EndpointID", endpoint.getId()));
+  private static NetworkView.Service service(NetworkService service, NetworkDelta detail) {
+    var view = NetworkView.Service.newBuilder().setVip(first(service.getVirtualIpsList()));
+    for (var port : service.getPortsList()) {
+      view.addPorts(
+          "Target: %d, Publish: %d".formatted(port.getTargetPort(), port.getPublishedPort()));
+    }
+    for (var endpoint : detail.getEndpointsList()) {
+      if (endpoint.getServiceId().equals(service.getServiceId())) {
+        view.addTasksBuilder()
+            .setName(first(endpoint.getNamesList()))
+            .setEndpointId(endpoint.getId())
+            .setEndpointIp(endpoint.getAddresses(0))
+            .putInfo("Host IP", endpoint.getNodeAddr())
+            .putInfo("Ready", String.valueOf(endpoint.getReady()));
+      }
+    }
+    return view.build();
   }
 
   private static String address(Network network, NetworkEndpoint endpoint, int index) {
@@ -143,37 +132,29 @@ public final class NetworkViews {
   private static JsonObject inTask(Network network) {
     var shown = network.toBuilder().clearSubnets().clearVni();
     shown.getSpecBuilder().clearDriver().clearOptions().clearIpam();
+    var added = Added.Network.newBuilder();
+    added
+        .getDriverStateBuilder()
+        .setName(network.getSpec().getDriver())
+        .putAllOptions(options(network));
+    added
+        .getIpamOptionsBuilder()
+        .addAllConfigs(network.getSubnetsList())
+        .getDriverBuilder()
+        .setName("default");
     var json = ProtoJson.toJson(shown.build());
-    var driver = object(Map.of("Name", network.getSpec().getDriver()));
-    driver.add("Options", options(network));
-    json.getAsJsonObject("Spec").add("DriverConfiguration", driver);
+    json.asMap().putAll(ProtoJson.toJson(added.build()).asMap());
+    json.getAsJsonObject("Spec").add("DriverConfiguration", json.get("DriverState"));
     json.getAsJsonObject("Spec").addProperty("Scope", scope(network));
-    json.add("DriverState", driver);
-    var ipam = new JsonObject();
-    ipam.add("Driver", object(Map.of("Name", "default")));
-    ipam.add("Configs", subnets(network));
-    json.add("IPAMOptions", ipam);
     return json;
   }
 
-  private static JsonObject options(Network network) {
-    var options = object(network.getSpec().getOptionsMap());
+  private static Map<String, String> options(Network network) {
+    var options = new TreeMap<>(network.getSpec().getOptionsMap());
     if (network.getVni() != 0) {
-      options.addProperty(VNI_OPTION, Integer.toString(network.getVni()));
+      options.put(VNI_OPTION, Integer.toString(network.getVni()));
     }
     return options;
-  }
-
-  private static JsonArray subnets(Network network) {
-    var json = new JsonArray();
-    network.getSubnetsList().forEach(subnet -> json.add(ProtoJson.toJson(subnet)));
-    return json;
-  }
-
-  private static JsonObject object(Map<String, String> texts) {
-    var json = new JsonObject();
-    new TreeMap<>(texts).forEach(json::addProperty);
-    return json;
   }
 
   private static String first(List<String> texts) {

@@ -1,17 +1,18 @@
 package dev.skein.api.route.service;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Operation.operation;
+
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.Access;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.CreateObjectRequest;
-import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.CreatedObject;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
@@ -20,70 +21,65 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// `/configs` or `/secrets`: small files stored for services.
-public final class ConfigRoutes {
-  private final ControlClient control;
-
-  private final Kind<Config> kind;
-
-  public ConfigRoutes(ControlClient control, Kind<Config> kind) {
-    this.kind = kind;
-    this.control = control;
-  }
-
-  public List<Route> routes() {
-    var path = "/" + kind + "s";
+///
+/// @param reading a config is shown with its data, a secret never
+public record ConfigRoutes(ControlClient control, Kind<Config> kind, Access reading) {
+  public List<Operation<?, ?>> operations() {
+    var path = " /" + kind + "s";
     return List.of(
-        Route.of("GET", path, this::list),
-        Route.of("POST", path + "/create", this::create),
-        Route.of("GET", path + "/{id}", this::inspect),
-        Route.of("POST", path + "/{id}/update", this::update),
-        Route.of("DELETE", path + "/{id}", this::remove));
+        operation("GET" + path + "?filters", kind + ".list", reading)
+            .answers(Reply.list(Config.class), this::list),
+        operation("POST" + path + "/create", kind + ".create", DEPLOY)
+            .takes(ConfigSpec.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answers(Reply.created(CreatedObject.class), this::create),
+        operation("GET" + path + "/{id}", kind + ".inspect", reading)
+            .answers(Config.class, this::inspect),
+        operation("POST" + path + "/{id}/update?version", kind + ".update", DEPLOY)
+            .takes(ConfigSpec.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answersEmpty(200, this::update),
+        operation("DELETE" + path + "/{id}", kind + ".remove", DEPLOY)
+            .answersEmpty(204, this::remove));
   }
 
-  private Response list(Request request) throws StatusException, InterruptedException {
-    var found = control.list(ObjectKind.forNumber(kind.number()), Queries.filters(request), false);
-    var configs = new JsonArray();
-    found.getObjectsList().forEach(object -> configs.add(ProtoJson.toJson(kind.in(object))));
-    return Response.json(configs).at(found.getIndex());
+  private List<Config> list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var found = control.list(ObjectKind.forNumber(kind.number()), request.filters(), false);
+    request.answerAt(found.getIndex());
+    return found.getObjectsList().stream().map(kind::in).toList();
   }
 
-  private Response inspect(Request request) throws StatusException {
+  private Config inspect(ApiRequest<?> request) throws StatusException {
     var found = control.get(ObjectKind.forNumber(kind.number()), request.parameter("id"));
-    return Response.json(ProtoJson.toJson(kind.in(found.getObject()))).at(found.getIndex());
+    request.answerAt(found.getIndex());
+    return kind.in(found.getObject());
   }
 
-  private Response create(Request request) throws StatusException {
-    var asked = CreateObjectRequest.newBuilder().setObject(object(config(request)));
+  private CreatedObject create(ApiRequest<ConfigSpec> request) throws StatusException {
+    var config = Config.newBuilder().setSpec(request.body());
+    var asked = CreateObjectRequest.newBuilder().setObject(kind.wrap(config.build()));
     var created = control.call().createObject(asked.build());
-    var json = new JsonObject();
-    json.addProperty("ID", created.getId());
-    return new Response.Json(201, json).at(created.getIndex());
+    request.answerAt(created.getIndex());
+    return CreatedObject.newBuilder().setId(created.getId()).build();
   }
 
-  private Response update(Request request) throws StatusException {
+  private void update(ApiRequest<ConfigSpec> request) throws StatusException {
+    var config =
+        Config.newBuilder()
+            .setSpec(request.body())
+            .setVersion(request.objectVersion(kind.toString()));
     var asked =
         UpdateObjectRequest.newBuilder()
             .setRef(request.parameter("id"))
-            .setObject(
-                object(config(request).setVersion(Queries.version(request, kind.toString()))));
-    var updated = control.call().updateObject(asked.build());
-    return new Response.Empty(200).at(updated.getVersion().getIndex());
+            .setObject(kind.wrap(config.build()));
+    request.answerAt(control.call().updateObject(asked.build()).getVersion().getIndex());
   }
 
-  private Response remove(Request request) throws StatusException {
+  private void remove(ApiRequest<?> request) throws StatusException {
     var removal =
         RemoveObjectRequest.newBuilder()
-            .setKind(ObjectKind.forNumber(kind.number()))
+            .setKindValue(kind.number())
             .setRef(request.parameter("id"));
-    var removed = control.call().removeObject(removal.build());
-    return new Response.Empty(204).at(removed.getIndex());
-  }
-
-  private static Config.Builder config(Request request) {
-    return Config.newBuilder().setSpec(Queries.body(request, ConfigSpec.getDefaultInstance()));
-  }
-
-  private Object object(Config.Builder config) {
-    return kind.wrap(config.build());
+    request.answerAt(control.call().removeObject(removal.build()).getIndex());
   }
 }

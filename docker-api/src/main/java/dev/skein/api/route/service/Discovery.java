@@ -2,7 +2,8 @@ package dev.skein.api.route.service;
 
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.http.Request;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Quirk;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PortConfig;
@@ -22,9 +23,8 @@ final class Discovery {
   private final LocalNode node;
   private @Nullable List<String> ingressIds;
 
-  Discovery(Request request, ControlClient control, LocalNode node) {
-    // People would take these for the service's published ports.
-    this.wanted = request.isDockers() && !request.userAgent().startsWith("Docker-Client");
+  Discovery(ApiRequest<?> request, ControlClient control, LocalNode node) {
+    this.wanted = request.has(Quirk.SHOWS_DISCOVERY_ADDRESSES);
     this.control = control;
     this.node = node;
   }

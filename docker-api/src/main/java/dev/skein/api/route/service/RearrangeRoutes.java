@@ -1,44 +1,37 @@
 package dev.skein.api.route.service;
 
 import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.RearrangeRequest;
+import dev.skein.proto.v1.RearrangeResponse;
 import dev.skein.proto.v1.RearrangementPurpose;
 import io.grpc.StatusException;
 import java.util.List;
 
 /// `/skein/v1/…/rebalance` and `/skein/v1/swarm/consolidate`: move replicas to other nodes.
-public final class RearrangeRoutes {
-  private final ControlClient control;
+public record RearrangeRoutes(ControlClient control) {
 
-  public RearrangeRoutes(ControlClient control) {
-    this.control = control;
-  }
+  private static final String OPTIONS = "?dryRun&maxMoves";
 
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of(
-            "POST",
-            "/skein/v1/services/{id}/rebalance",
-            request -> rearrange(request, rebalance().setServiceRef(request.parameter("id")))),
-        Route.of("POST", "/skein/v1/swarm/rebalance", request -> rearrange(request, rebalance())),
-        Route.of(
-            "POST",
-            "/skein/v1/swarm/rebalance/stop",
-            request -> rearrange(request, RearrangeRequest.newBuilder().setStop(true))),
-        Route.of(
-            "POST",
-            "/skein/v1/swarm/consolidate",
-            request ->
-                rearrange(
-                    request,
-                    RearrangeRequest.newBuilder()
-                        .setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE))));
+        operation("POST /skein/v1/services/{id}/rebalance" + OPTIONS, "service.rebalance", ADMIN)
+            .answers(
+                RearrangeResponse.class,
+                request -> rearrange(request, rebalance().setServiceRef(request.parameter("id")))),
+        operation("POST /skein/v1/swarm/rebalance" + OPTIONS, "swarm.rebalance", ADMIN)
+            .answers(RearrangeResponse.class, request -> rearrange(request, rebalance())),
+        operation("POST /skein/v1/swarm/rebalance/stop" + OPTIONS, "swarm.rebalance.stop", ADMIN)
+            .answers(
+                RearrangeResponse.class,
+                request -> rearrange(request, RearrangeRequest.newBuilder().setStop(true))),
+        operation("POST /skein/v1/swarm/consolidate" + OPTIONS, "swarm.consolidate", ADMIN)
+            .answers(RearrangeResponse.class, request -> rearrange(request, consolidate())));
   }
 
   private static RearrangeRequest.Builder rebalance() {
@@ -46,7 +39,12 @@ public final class RearrangeRoutes {
         .setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE);
   }
 
-  private Response rearrange(Request request, RearrangeRequest.Builder asked)
+  private static RearrangeRequest.Builder consolidate() {
+    return RearrangeRequest.newBuilder()
+        .setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE);
+  }
+
+  private RearrangeResponse rearrange(ApiRequest<?> request, RearrangeRequest.Builder asked)
       throws StatusException {
     asked.setDryRun(request.flag("dryRun"));
     var maxMoves = request.query("maxMoves");
@@ -58,6 +56,7 @@ public final class RearrangeRoutes {
       }
     }
     var done = control.call().rearrange(asked.build());
-    return Response.json(ProtoJson.toJson(done)).at(done.getIndex());
+    request.answerAt(done.getIndex());
+    return done;
   }
 }

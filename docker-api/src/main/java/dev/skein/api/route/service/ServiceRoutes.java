@@ -1,19 +1,21 @@
 package dev.skein.api.route.service;
 
 import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonArray;
-import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNames;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.AuditEntry;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.api.route.image.ProcessImage;
 import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.log.LogStream;
@@ -21,7 +23,9 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
+import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.ExplainServiceRequest;
+import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
@@ -29,40 +33,46 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpdateWarnings;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
 
 /// `/services`: the swarm's services.
-public final class ServiceRoutes {
+public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames names) {
   /// Generated names to try, as some may be taken.
   private static final int MAX_NAME_ATTEMPTS = 5;
 
-  private final ControlClient control;
-  private final LocalNode node;
-  private final ServiceNames names;
-
-  public ServiceRoutes(ControlClient control, LocalNode node, ServiceNames names) {
-    this.control = control;
-    this.node = node;
-    this.names = names;
-  }
-
-  public List<Route> routes() {
-    var logs = new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE);
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/services", this::list),
-        Route.of("POST", "/services/create", this::create),
-        Route.of("GET", "/services/{id}", this::inspect),
-        Route.of("POST", "/services/{id}/update", this::update),
-        Route.of("POST", "/skein/v1/services/{id}/promote", this::promote),
-        Route.of("DELETE", "/services/{id}", this::remove),
-        Route.of("GET", "/services/{id}/logs", logs::handle));
+        operation("GET /services?filters&status", "service.list", INSPECT)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
+            .answers(Reply.views(Service.class), this::list),
+        operation("POST /services/create", "service.create", DEPLOY)
+            .takes(ServiceSpec.class, ServiceRoutes::spec)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answers(Reply.created(CreatedService.class), this::create),
+        operation("GET /services/{id}?insertDefaults", "service.inspect", INSPECT)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES, Quirk.PAUSES_FAILED_JOBS)
+            .answers(Reply.view(Service.class), this::inspect),
+        operation("POST /services/{id}/update?version&rollback", "service.update", DEPLOY)
+            .takes(ServiceSpec.class, ServiceRoutes::spec)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
+            .answers(UpdateWarnings.class, this::update),
+        operation("POST /skein/v1/services/{id}/promote?version", "service.promote", DEPLOY)
+            .answers(
+                UpdateWarnings.class, request -> send(request, change(request).setPromote(true))),
+        operation("DELETE /services/{id}", "service.remove", DEPLOY)
+            .answersEmpty(200, this::remove),
+        operation("GET /skein/v1/services/{id}/explain", "service.explain", VIEW)
+            .answers(ExplainServiceResponse.class, request -> explain(request.parameter("id"))),
+        new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE)
+            .declared("/services/{id}/logs", "service.logs"));
   }
 
-  private Response list(Request request) throws StatusException, InterruptedException {
+  private Response list(ApiRequest<?> request) throws StatusException, InterruptedException {
     var withStatus = request.flag("status");
-    var found = control.list(ObjectKind.OBJECT_KIND_SERVICE, Queries.filters(request), withStatus);
+    var found = control.list(ObjectKind.OBJECT_KIND_SERVICE, request.filters(), withStatus);
     var discovery = new Discovery(request, control, node);
     var services = new JsonArray();
     for (var i = 0; i < found.getObjectsCount(); i++) {
@@ -74,10 +84,12 @@ public final class ServiceRoutes {
     return Response.json(services).at(found.getIndex());
   }
 
-  private Response inspect(Request request) throws StatusException, InterruptedException {
+  private Response inspect(ApiRequest<?> request) throws StatusException, InterruptedException {
     var found = control.get(ObjectKind.OBJECT_KIND_SERVICE, request.parameter("id"));
     var service = new Discovery(request, control, node).service(found.getObject().getService());
-    if (request.isDockers() && service.hasJobStatus() && !service.getJobStatus().getWaiting()) {
+    if (request.has(Quirk.PAUSES_FAILED_JOBS)
+        && service.hasJobStatus()
+        && !service.getJobStatus().getWaiting()) {
       service = pausedIfFailed(service);
     }
     if (request.flag("insertDefaults")) {
@@ -86,13 +98,14 @@ public final class ServiceRoutes {
     return Response.json(Views.service(service, null)).at(found.getIndex());
   }
 
+  private ExplainServiceResponse explain(String ref) throws StatusException {
+    return control.call().explainService(ExplainServiceRequest.newBuilder().setRef(ref).build());
+  }
+
   /// Docker's client waits until all of a job's tasks have completed, and gives up only on a paused
   /// update. So a run that has ended short of that is shown as one.
   private Service pausedIfFailed(Service job) throws StatusException {
-    var run =
-        control
-            .call()
-            .explainService(ExplainServiceRequest.newBuilder().setRef(job.getId()).build());
+    var run = explain(job.getId());
     if (!run.getSettled() || run.getAchievedTasks() >= run.getWantedTasks()) {
       return job;
     }
@@ -107,27 +120,27 @@ public final class ServiceRoutes {
     return shown.build();
   }
 
-  private Response create(Request request) throws StatusException {
-    var spec = spec(request);
+  private CreatedService create(ApiRequest<ServiceSpec> request) throws StatusException {
     var asked =
         CreateServiceRequest.newBuilder()
-            .setSpec(spec)
+            .setSpec(request.body())
             .setRegistryAuth(RegistryRoutes.auth(request));
     var created =
-        spec.getName().isEmpty()
+        asked.getSpec().getName().isEmpty()
             ? createWithGeneratedName(asked)
             : control.call().createService(asked.build());
-    var json = new JsonObject();
-    json.addProperty("ID", created.getId());
-    addWarnings(json, created.getWarningsList());
-    return new Response.Json(201, json).at(created.getIndex());
+    request.answerAt(created.getIndex());
+    return CreatedService.newBuilder()
+        .setId(created.getId())
+        .setName(asked.getSpec().getName())
+        .addAllWarnings(created.getWarningsList())
+        .build();
   }
 
   private CreateServiceResponse createWithGeneratedName(CreateServiceRequest.Builder named)
       throws StatusException {
     for (var attempt = 1; ; attempt++) {
       named.getSpecBuilder().setName(names.next());
-      AuditEntry.noted(named.getSpec());
       try {
         return control.call().createService(named.build());
       } catch (StatusException e) {
@@ -138,40 +151,36 @@ public final class ServiceRoutes {
     }
   }
 
-  private Response update(Request request) throws StatusException {
+  private UpdateWarnings update(ApiRequest<ServiceSpec> request) throws StatusException {
     var update =
-        UpdateServiceRequest.newBuilder()
-            .setRef(request.parameter("id"))
-            .setVersion(Queries.version(request, "service"))
+        change(request)
             .setRegistryAuth(RegistryRoutes.auth(request))
-            .setKeepBeyondDocker(request.isDockers());
+            .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
     if (rollback == null || rollback.equals("none")) {
-      update.setSpec(spec(request));
+      update.setSpec(request.body());
     } else if (rollback.equals("previous")) {
       update.setRollback(true);
     } else {
       throw badRequest("invalid 'rollback' value '" + rollback + "', expected previous or none");
     }
-    return send(update);
+    return send(request, update);
   }
 
-  private Response promote(Request request) throws StatusException {
-    return send(
-        UpdateServiceRequest.newBuilder()
-            .setRef(request.parameter("id"))
-            .setVersion(Queries.version(request, "service"))
-            .setPromote(true));
+  private static UpdateServiceRequest.Builder change(ApiRequest<?> request) {
+    return UpdateServiceRequest.newBuilder()
+        .setRef(request.parameter("id"))
+        .setVersion(request.objectVersion("service"));
   }
 
-  private Response send(UpdateServiceRequest.Builder update) throws StatusException {
+  private UpdateWarnings send(ApiRequest<?> request, UpdateServiceRequest.Builder update)
+      throws StatusException {
     var updated = control.call().updateService(update.build());
-    var json = new JsonObject();
-    addWarnings(json, updated.getWarningsList());
-    return Response.json(json).at(updated.getVersion().getIndex());
+    request.answerAt(updated.getVersion().getIndex());
+    return UpdateWarnings.newBuilder().addAllWarnings(updated.getWarningsList()).build();
   }
 
-  private static ServiceSpec spec(Request request) {
+  private static ServiceSpec spec(ApiRequest<?> request) {
     var json = request.json();
     // Older clients name the networks here. As in Docker, those of the task template win.
     var beside = new JsonObject();
@@ -180,14 +189,12 @@ public final class ServiceRoutes {
         beside.add(name, json.remove(name));
       }
     }
-    var networks = ProtoJson.fromJson(beside, TaskSpec.getDefaultInstance(), request.isDockers());
-    var read = ProtoJson.fromJson(json, ServiceSpec.getDefaultInstance(), request.isDockers());
+    var networks = request.parse(beside, TaskSpec.class);
+    var read = request.parse(json, ServiceSpec.class);
     if (read.getTaskTemplate().getNetworksCount() == 0 && networks.getNetworksCount() > 0) {
       read = read.toBuilder().mergeTaskTemplate(networks).build();
     }
-    AuditEntry.noted(read);
-    var spec = ProcessImage.normalized(read);
-    return AuditEntry.noted(counted(spec));
+    return counted(ProcessImage.normalized(read));
   }
 
   /// Fills in replica and completion counts: Docker stores them, and its clients read them without
@@ -212,16 +219,8 @@ public final class ServiceRoutes {
     return counted.build();
   }
 
-  private Response remove(Request request) throws StatusException {
+  private void remove(ApiRequest<?> request) throws StatusException {
     var removal = RemoveServiceRequest.newBuilder().setRef(request.parameter("id"));
-    var removed = control.call().removeService(removal.build());
-    return new Response.Empty(200).at(removed.getIndex());
-  }
-
-  /// Writes null without warnings, as Docker does.
-  public static void addWarnings(JsonObject json, List<String> warnings) {
-    var array = new JsonArray();
-    warnings.forEach(array::add);
-    json.add("Warnings", warnings.isEmpty() ? JsonNull.INSTANCE : array);
+    request.answerAt(control.call().removeService(removal.build()).getIndex());
   }
 }

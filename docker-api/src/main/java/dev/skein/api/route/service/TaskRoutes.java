@@ -1,13 +1,17 @@
 package dev.skein.api.route.service;
 
+import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.Operation.operation;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.GetResponse;
@@ -20,33 +24,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// `/tasks`: the services' present and past tasks.
-public final class TaskRoutes {
+public record TaskRoutes(ControlClient control, LocalNode node) {
   private static final Logger LOG = LoggerFactory.getLogger(TaskRoutes.class);
   private static final String UP_TO_DATE = "_up-to-date";
-
-  private static final List<String> INSPECT_CONTAINER = List.of("containers", "{id}", "json");
 
   /// A container can be inspected without a leader; its task is waited for this long.
   private static final int TASK_SECONDS = 3;
 
-  private final ControlClient control;
-  private final LocalNode node;
-
-  public TaskRoutes(ControlClient control, LocalNode node) {
-    this.control = control;
-    this.node = node;
-  }
-
-  public List<Route> routes() {
-    var logs = new LogStream(control, ObjectKind.OBJECT_KIND_TASK);
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/tasks", this::list),
-        Route.of("GET", "/tasks/{id}", this::inspect),
-        Route.of("GET", "/tasks/{id}/logs", logs::handle));
+        operation("GET /tasks?filters", "task.list", INSPECT)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
+            .answers(Reply.views(Task.class), this::list),
+        operation("GET /tasks/{id}", "task.inspect", INSPECT)
+            .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
+            .answers(Reply.view(Task.class), this::inspect),
+        new LogStream(control, ObjectKind.OBJECT_KIND_TASK)
+            .declared("/tasks/{id}/logs", "task.logs"));
   }
 
-  private Response list(Request request) throws StatusException, InterruptedException {
-    var filters = Queries.filters(request);
+  private Response list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var filters = request.filters();
     var found = control.list(ObjectKind.OBJECT_KIND_TASK, filters, false);
     var isFollowing = filters.stream().anyMatch(filter -> filter.getName().equals(UP_TO_DATE));
     var discovery = new Discovery(request, control, node);
@@ -70,37 +68,21 @@ public final class TaskRoutes {
         : task;
   }
 
-  private Response inspect(Request request) throws StatusException {
+  private Response inspect(ApiRequest<?> request) throws StatusException {
     var found = control.get(ObjectKind.OBJECT_KIND_TASK, request.parameter("id"));
     return Response.json(view(request, found)).at(found.getIndex());
   }
 
-  private JsonObject view(Request request, GetResponse found) {
+  private JsonObject view(ApiRequest<?> request, GetResponse found) {
     var task = found.getObject().getTask();
     return Views.task(
         task, found.getTaskDetail(), new Discovery(request, control, node).ports(task));
   }
 
-  /// Makes the route that inspects a container show its task's fields too; returns other routes
-  /// unchanged. A task's container has the task's id, and `docker inspect ID` asks for a container
-  /// first, with the same request as `docker exec ID`.
-  public Route withTask(Route route) {
-    if (!route.segments().equals(INSPECT_CONTAINER)) {
-      return route;
-    }
-    return new Route(
-        route.method(),
-        route.segments(),
-        request -> {
-          var answer = route.handler().handle(request);
-          if (answer instanceof Response.Json(var _, JsonObject container)) {
-            addTask(request, container);
-          }
-          return answer;
-        });
-  }
-
-  private void addTask(Request request, JsonObject container) {
+  /// Adds the fields of its task, if it has one, to an inspected container. A task's container has
+  /// the task's id, and `docker inspect ID` asks for a container first, with the same request as
+  /// `docker exec ID`.
+  public void addTask(ApiRequest<?> request, JsonObject container) {
     var id = container.get("Id").getAsString();
     var replica = node.replica();
     if (replica == null || replica.task(id) == null || !id.startsWith(request.parameter("id"))) {

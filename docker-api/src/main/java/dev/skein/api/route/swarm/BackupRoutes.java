@@ -2,6 +2,9 @@ package dev.skein.api.route.swarm;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.unavailable;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonObject;
 import com.google.protobuf.ByteString;
@@ -10,12 +13,13 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Failures;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.BackupInfo;
 import dev.skein.proto.v1.BackupRequest;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.ObjectKind;
@@ -37,36 +41,33 @@ import java.util.concurrent.locks.LockSupport;
 /// Backup and restore. A backup may exceed the limit of a request's body, so the client sends it on
 /// the upgraded connection; the answer there is one JSON object, with only a `message` after a
 /// failure.
-public final class BackupRoutes {
+public record BackupRoutes(ControlClient control, LocalNode node, InstantSource clock) {
+  private static final String FILE = "application/octet-stream";
   private static final Duration REJOIN_WITHIN_MAX = Duration.ofHours(24);
   private static final Duration LOOK_AGAIN = Duration.ofMillis(20);
   private static final int LOOKS_MAX = 500;
 
-  private final ControlClient control;
-  private final LocalNode node;
-  private final InstantSource clock;
-
-  public BackupRoutes(ControlClient control, LocalNode node, InstantSource clock) {
-    this.control = control;
-    this.node = node;
-    this.clock = clock;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("POST", "/skein/v1/swarm/backup", this::backup),
-        Route.of("POST", "/skein/v1/swarm/backup/inspect", BackupRoutes::inspect),
-        Route.of("POST", "/skein/v1/swarm/restore", this::restore),
-        Route.of("POST", "/skein/v1/swarm/rejoin", this::rejoin));
+        operation("POST /skein/v1/swarm/backup", "swarm.backup", KEYS)
+            .takes(BackupRequest.class)
+            .answers(Reply.bytes(FILE), this::backup),
+        operation("POST /skein/v1/swarm/backup/inspect", "swarm.backup.inspect", ADMIN)
+            .takes(BackupRequest.class)
+            .answers(Reply.view(BackupInfo.class).or(101), BackupRoutes::inspect),
+        operation("POST /skein/v1/swarm/restore", "swarm.restore", ADMIN)
+            .takes(RestoreRequest.class)
+            .answers(Reply.view(BackupInfo.class).or(101), this::restore),
+        operation("POST /skein/v1/swarm/rejoin", "swarm.rejoin", ADMIN)
+            .takes(RejoinRequest.class)
+            .answersEmpty(200, this::rejoin));
   }
 
-  private Response backup(Request request) {
-    var passphrase =
-        passphrase(Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), true);
+  private Response backup(ApiRequest<BackupRequest> request) {
+    var passphrase = passphrase(request.body().getPassphrase(), true);
     var backup = Backup.of(latest(), clock.instant());
     return new Response.Stream(
-            "application/octet-stream",
-            sink -> backup.write(ByteStreams.of(sink), passphrase, new SecureRandom()))
+            FILE, sink -> backup.write(ByteStreams.of(sink), passphrase, new SecureRandom()))
         .at(backup.info().getIndex());
   }
 
@@ -90,15 +91,13 @@ public final class BackupRoutes {
     throw unavailable("this manager is behind the leader: try again, or use another manager");
   }
 
-  private static Response inspect(Request request) {
-    var passphrase =
-        passphrase(
-            Queries.body(request, BackupRequest.getDefaultInstance()).getPassphrase(), false);
+  private static Response inspect(ApiRequest<BackupRequest> request) {
+    var passphrase = passphrase(request.body().getPassphrase(), false);
     return receive(file -> ProtoJson.toJson(Backup.verify(file, passphrase)));
   }
 
-  private Response restore(Request request) {
-    var restore = Queries.body(request, RestoreRequest.getDefaultInstance());
+  private Response restore(ApiRequest<RestoreRequest> request) {
+    var restore = request.body();
     var passphrase = passphrase(restore.getPassphrase(), false);
     var wait = Times.duration(restore.getRejoinWithin());
     if (wait.isNegative() || wait.compareTo(REJOIN_WITHIN_MAX) > 0) {
@@ -120,13 +119,12 @@ public final class BackupRoutes {
         });
   }
 
-  private Response rejoin(Request request) throws InterruptedException {
-    var address = Queries.body(request, RejoinRequest.getDefaultInstance()).getRemoteAddr();
+  private void rejoin(ApiRequest<RejoinRequest> request) throws InterruptedException {
+    var address = request.body().getRemoteAddr();
     if (address.isEmpty()) {
       throw badRequest("RemoteAddr is empty: give the address of a manager, as in 10.0.0.1:2377");
     }
     node.rejoin(address);
-    return new Response.Empty(200);
   }
 
   private static Passphrase passphrase(ByteString given, boolean isNew) {

@@ -1,14 +1,19 @@
 package dev.skein.api.route.swarm;
 
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.operation.Queries;
-import dev.skein.api.route.service.ServiceRoutes;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.api.route.service.Views;
 import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.Node;
@@ -16,39 +21,40 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateWarnings;
 import io.grpc.StatusException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
 /// `/nodes`: the swarm's nodes.
-public final class NodeRoutes {
-  private final ControlClient control;
-  private final LocalNode node;
+public record NodeRoutes(ControlClient control, LocalNode node) {
 
-  public NodeRoutes(ControlClient control, LocalNode node) {
-    this.control = control;
-    this.node = node;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/nodes", this::list),
-        Route.of("GET", "/nodes/{id}", this::inspect),
-        Route.of("POST", "/nodes/{id}/update", this::update),
-        Route.of("DELETE", "/nodes/{id}", this::remove),
-        Route.of("POST", "/skein/v1/nodes/{id}/lead", this::lead));
+        operation("GET /nodes?filters", "node.list", VIEW)
+            .answers(Reply.views(Node.class), this::list),
+        operation("GET /nodes/{id}", "node.inspect", VIEW)
+            .answers(Reply.view(Node.class), this::inspect),
+        operation("POST /nodes/{id}/update?version", "node.update", ADMIN)
+            .takes(NodeSpec.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
+            .answers(Reply.view(UpdateWarnings.class), this::update),
+        operation("DELETE /nodes/{id}?force", "node.remove", ADMIN)
+            .answers(Reply.view(UpdateWarnings.class), this::remove),
+        operation("POST /skein/v1/nodes/{id}/lead", "node.lead", ADMIN)
+            .answersEmpty(200, this::lead));
   }
 
-  private Response list(Request request) throws StatusException, InterruptedException {
+  private Response list(ApiRequest<?> request) throws StatusException, InterruptedException {
     var nodes = new JsonArray();
-    var found = control.list(ObjectKind.OBJECT_KIND_NODE, Queries.filters(request), false);
+    var found = control.list(ObjectKind.OBJECT_KIND_NODE, request.filters(), false);
     var parsed = new HashMap<String, JsonObject>();
     found.getObjectsList().forEach(object -> nodes.add(view(object.getNode(), parsed)));
     return Response.json(nodes).at(found.getIndex());
   }
 
-  private Response inspect(Request request) throws StatusException {
+  private Response inspect(ApiRequest<?> request) throws StatusException {
     var found = control.get(ObjectKind.OBJECT_KIND_NODE, request.parameter("id"));
     return Response.json(view(found.getObject().getNode(), new HashMap<>())).at(found.getIndex());
   }
@@ -67,23 +73,22 @@ public final class NodeRoutes {
     return cluster == null ? "" : cluster.getRootCa().getCertificate();
   }
 
-  private Response update(Request request) throws StatusException {
+  private Response update(ApiRequest<NodeSpec> request) throws StatusException {
     var update =
         UpdateNodeRequest.newBuilder()
             .setRef(request.parameter("id"))
-            .setVersion(Queries.version(request, "node"))
-            .setKeepBeyondDocker(request.isDockers())
-            .setSpec(Queries.body(request, NodeSpec.getDefaultInstance()));
+            .setVersion(request.objectVersion("node"))
+            .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS))
+            .setSpec(request.body());
     var updated = control.call().updateNode(update.build());
     return done(updated.getWarningsList()).at(updated.getVersion().getIndex());
   }
 
-  private Response lead(Request request) throws StatusException {
+  private void lead(ApiRequest<?> request) throws StatusException {
     control.call().leadNode(LeadNodeRequest.newBuilder().setRef(request.parameter("id")).build());
-    return new Response.Empty(200);
   }
 
-  private Response remove(Request request) throws StatusException {
+  private Response remove(ApiRequest<?> request) throws StatusException {
     var removal =
         RemoveNodeRequest.newBuilder()
             .setRef(request.parameter("id"))
@@ -94,11 +99,7 @@ public final class NodeRoutes {
 
   /// Without warnings the answer is empty, as Docker's is.
   private static Response done(List<String> warnings) {
-    if (warnings.isEmpty()) {
-      return new Response.Empty(200);
-    }
-    var json = new JsonObject();
-    ServiceRoutes.addWarnings(json, warnings);
-    return Response.json(json);
+    var told = UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
+    return warnings.isEmpty() ? new Response.Empty(200) : Response.json(ProtoJson.toJson(told));
   }
 }

@@ -2,61 +2,76 @@ package dev.skein.api.route.swarm;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.unavailable;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.Operation.operation;
 
-import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import com.google.protobuf.StringValue;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeState;
+import dev.skein.proto.v1.UnlockKey;
 import dev.skein.proto.v1.UnlockRequest;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import io.grpc.StatusException;
 import java.util.List;
 
 /// `/swarm`: this node's membership and the swarm's settings.
-public final class SwarmRoutes {
+public record SwarmRoutes(ControlClient control, LocalNode node) {
   private static final String EVERYWHERE = Defaults.LISTEN_ADDRESS;
+  private static final String ROTATIONS =
+      "rotateWorkerToken&rotateManagerToken&rotateManagerUnlockKey";
 
-  private final ControlClient control;
-  private final ClusterView clusters;
-  private final LocalNode node;
-
-  public SwarmRoutes(ControlClient control, LocalNode node) {
-    this.control = control;
-    this.clusters = new ClusterView(control);
-    this.node = node;
-  }
-
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/swarm", this::inspect),
-        Route.of("POST", "/swarm/init", this::init),
-        Route.of("POST", "/swarm/join", this::join),
-        Route.of("POST", "/swarm/leave", this::leave),
-        Route.of("POST", "/swarm/update", this::update),
-        Route.of("GET", "/swarm/unlockkey", this::unlockKey),
-        Route.of("POST", "/swarm/unlock", this::unlock));
+        operation("GET /swarm", "swarm.inspect", KEYS)
+            .audited(Audit.ONCE_A_MINUTE)
+            .answers(Reply.view(Cluster.class), _ -> inspect()),
+        operation("POST /swarm/init", "swarm.init", ADMIN)
+            .takes(InitRequest.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_LISTEN_ADDRESS)
+            .answers(Reply.view(StringValue.class), this::init),
+        operation("POST /swarm/join", "swarm.join", ADMIN)
+            .takes(JoinRequest.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answersEmpty(200, this::join),
+        operation("POST /swarm/leave?force", "swarm.leave", ADMIN)
+            .answersEmpty(200, request -> node.leave(request.flag("force"))),
+        operation("POST /swarm/update?version&" + ROTATIONS, "swarm.update", ADMIN)
+            .takes(ClusterSpec.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
+            .answersEmpty(200, this::update),
+        operation("GET /swarm/unlockkey", "swarm.unlockkey", KEYS)
+            .answers(UnlockKey.class, _ -> unlockKey()),
+        operation("POST /swarm/unlock", "swarm.unlock", ADMIN)
+            .takes(UnlockRequest.class)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .answersEmpty(200, this::unlock));
   }
 
-  private Response inspect(Request request) throws StatusException, InterruptedException {
-    var cluster = clusters.read();
+  private Response inspect() throws StatusException, InterruptedException {
+    var cluster = new ClusterView(control).read();
     var json = ClusterView.json(cluster);
     json.add("JoinTokens", ProtoJson.toJson(cluster.getJoinTokens()));
     return Response.json(json);
   }
 
-  private Response init(Request request) throws InterruptedException {
-    var init = Queries.body(request, InitRequest.getDefaultInstance());
+  private Response init(ApiRequest<InitRequest> request) throws InterruptedException {
+    var init = request.body();
     if (init.hasSpec()) {
       init = init.toBuilder().setSpec(tidied(init.getSpec())).build();
     }
@@ -65,7 +80,7 @@ public final class SwarmRoutes {
       locked.getSpecBuilder().getEncryptionConfigBuilder().setAutoLockManagers(true);
       init = locked.build();
     }
-    if (request.isDockers()
+    if (request.has(Quirk.KEEPS_LISTEN_ADDRESS)
         && init.getForceNewCluster()
         && init.getListenAddr().equals(EVERYWHERE)) {
       // Docker's client always sends this default; keep the node's listen address.
@@ -75,8 +90,8 @@ public final class SwarmRoutes {
     return Response.json(new JsonPrimitive(node.init(init)));
   }
 
-  private Response join(Request request) throws InterruptedException {
-    var join = Queries.body(request, JoinRequest.getDefaultInstance());
+  private void join(ApiRequest<JoinRequest> request) throws InterruptedException {
+    var join = request.body();
     if (join.getRemoteAddrsCount() == 0) {
       throw badRequest("RemoteAddrs is empty: give the address of a manager, as in 10.0.0.1:2377");
     }
@@ -85,22 +100,14 @@ public final class SwarmRoutes {
           "JoinToken is empty: give the token that \"skein swarm join-token worker\" prints");
     }
     node.join(join);
-    return new Response.Empty(200);
   }
 
-  private Response leave(Request request) throws InterruptedException {
-    node.leave(request.flag("force"));
-    return new Response.Empty(200);
-  }
-
-  private Response update(Request request) throws StatusException {
-
-    var spec = tidied(Queries.body(request, ClusterSpec.getDefaultInstance()));
-
+  private void update(ApiRequest<ClusterSpec> request) throws StatusException {
+    var spec = tidied(request.body());
     var update =
         UpdateClusterRequest.newBuilder()
-            .setVersion(Queries.version(request, "swarm"))
-            .setKeepBeyondDocker(request.isDockers())
+            .setVersion(request.objectVersion("swarm"))
+            .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS))
             .setRotateUnlockKey(request.flag("rotateManagerUnlockKey"))
             .setRotateWorkerToken(request.flag("rotateWorkerToken"))
             .setRotateManagerToken(request.flag("rotateManagerToken"));
@@ -114,7 +121,7 @@ public final class SwarmRoutes {
     }
     var updated = control.call().updateCluster(update.build());
     node.awaitUnlockKey(updated.getCluster().getUnlockKey());
-    return new Response.Empty(200).at(updated.getIndex());
+    request.answerAt(updated.getIndex());
   }
 
   /// Docker's clients always send `TaskDefaults`, which older managers must not see.
@@ -124,13 +131,13 @@ public final class SwarmRoutes {
         : spec;
   }
 
-  private Response unlockKey(Request request) throws StatusException, InterruptedException {
-    var json = new JsonObject();
-    json.addProperty("UnlockKey", clusters.read().getUnlockKey());
-    return Response.json(json);
+  private UnlockKey unlockKey() throws StatusException, InterruptedException {
+    return UnlockKey.newBuilder()
+        .setUnlockKey(new ClusterView(control).read().getUnlockKey())
+        .build();
   }
 
-  private Response unlock(Request request) throws InterruptedException {
+  private void unlock(ApiRequest<UnlockRequest> request) throws InterruptedException {
     var state = node.info().getLocalNodeState();
     if (state == LocalNodeState.LOCAL_NODE_STATE_INACTIVE) {
       throw unavailable("This node is not part of a swarm");
@@ -138,7 +145,6 @@ public final class SwarmRoutes {
     if (state != LocalNodeState.LOCAL_NODE_STATE_LOCKED) {
       throw new ApiException(409, "swarm is not locked");
     }
-    node.unlock(Queries.body(request, UnlockRequest.getDefaultInstance()).getUnlockKey());
-    return new Response.Empty(200);
+    node.unlock(request.body().getUnlockKey());
   }
 }

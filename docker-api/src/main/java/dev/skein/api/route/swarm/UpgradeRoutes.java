@@ -1,12 +1,14 @@
 package dev.skein.api.route.swarm;
 
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Operation.operation;
+
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.Request;
-import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.json.ProtoJson;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.PackageChunk;
+import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeRequest;
 import io.grpc.StatusException;
 import java.util.List;
@@ -14,23 +16,21 @@ import java.util.List;
 /// `/skein/v1/swarm/upgrade`: takes a package in parts, and starts or stops an upgrade. `GET
 /// /swarm` shows its progress.
 public record UpgradeRoutes(ControlClient control) {
-  public List<Route> routes() {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("POST", "/skein/v1/swarm/upgrade/package", this::upload),
-        Route.of("POST", "/skein/v1/swarm/upgrade", this::change));
+        operation("POST /skein/v1/swarm/upgrade/package", "swarm.upgrade.package", ADMIN)
+            .takes(PackageChunk.class)
+            .audited(Audit.ONCE_A_MINUTE)
+            .answersEmpty(204, request -> control.upgrades().upload(request.body())),
+        operation("POST /skein/v1/swarm/upgrade", "swarm.upgrade", ADMIN)
+            .takes(UpgradeRequest.class)
+            .answers(Upgrade.class, this::change));
   }
 
-  private Response upload(Request request) throws StatusException {
-    var _ =
-        control
-            .upgrades()
-            .upload(ProtoJson.fromJson(request.json(), PackageChunk.getDefaultInstance(), false));
-    return new Response.Empty(204);
-  }
-
-  private Response change(Request request) throws StatusException {
-    var asked = Queries.body(request, UpgradeRequest.getDefaultInstance());
+  private Upgrade change(ApiRequest<UpgradeRequest> request) throws StatusException {
+    var asked = request.body();
     var done = control.upgrades().change(asked);
-    return Response.json(ProtoJson.toJson(done.getUpgrade())).at(done.getIndex());
+    request.answerAt(done.getIndex());
+    return done.getUpgrade();
   }
 }

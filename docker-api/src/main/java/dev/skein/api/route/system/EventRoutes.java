@@ -1,20 +1,22 @@
 package dev.skein.api.route.system;
 
 import static dev.skein.api.http.ApiException.badRequest;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
 
-import com.google.gson.JsonObject;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
-import dev.skein.api.operation.Queries;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Quirk;
+import dev.skein.api.operation.Reply;
 import dev.skein.api.route.container.ContainerFilters;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.EventLine;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.proto.v1.Filter;
 import io.grpc.Context;
@@ -33,34 +35,27 @@ import org.jspecify.annotations.Nullable;
 
 /// `/events`: changes to the swarm's objects and this node's containers, as a stream of JSON
 /// objects. Besides Docker's parameters, `afterIndex` resumes after the event with that `index`.
-public final class EventRoutes {
+public record EventRoutes(ControlClient control, LocalNode node, InstantSource clock) {
   private static final long NANOS_PER_SECOND = 1_000_000_000;
   private static final Timestamp LONG_PAST = Timestamp.newBuilder().setSeconds(1).build();
   private static final Pattern INDEX = Pattern.compile("[0-9]{1,18}");
 
   private static final long LOOK_AGAIN_MS = 200;
 
-  private final ControlClient control;
-  private final LocalNode node;
-  private final InstantSource clock;
-
-  public EventRoutes(ControlClient control, LocalNode node, InstantSource clock) {
-    this.control = control;
-    this.node = node;
-    this.clock = clock;
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("GET /events?filters&since&until&afterIndex", "system.events", VIEW)
+            .forDocker(Quirk.ADDS_CONTAINER_EVENTS)
+            .answers(Reply.lines(EventLine.class), this::stream));
   }
 
-  public List<Route> routes() {
-    return List.of(Route.of("GET", "/events", this::stream));
-  }
-
-  private Response stream(Request request) throws StatusException, InterruptedException {
-    var events = EventsRequest.newBuilder().addAllFilters(Queries.filters(request));
-    var since = Queries.time(request, "since");
+  private Response.Body stream(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var events = EventsRequest.newBuilder().addAllFilters(request.filters());
+    var since = request.time("since");
     if (since != null) {
       events.setSince(since);
     }
-    var until = Queries.time(request, "until");
+    var until = request.time("until");
     if (until != null) {
       events.setUntil(until);
     }
@@ -74,9 +69,9 @@ public final class EventRoutes {
     if (since != null && until != null && Times.instant(since).isAfter(Times.instant(until))) {
       throw badRequest("'since' is after 'until': swap them");
     }
+    var isForDocker = request.has(Quirk.ADDS_CONTAINER_EVENTS);
     // Skein's own client gets the refusal, so that it can ask a manager.
-    if (!request.isDockers()
-        || (node.info().getControlAvailable() && !isAboutContainers(events.build()))) {
+    if (!isForDocker || (node.info().getControlAvailable() && !isAboutContainers(events.build()))) {
       refuseEarly(events.build());
     }
     Response.Body swarm =
@@ -84,12 +79,11 @@ public final class EventRoutes {
           if (awaitManager(until)) {
             var all = new SwarmEvents(control, events.build(), clock);
             for (var event = all.read(); event != null; event = all.read()) {
-              write(event, sink);
+              sink.write(line(event));
             }
           }
         };
-    return new Response.Stream(
-        "application/json", request.isDockers() ? withContainers(events.build(), swarm) : swarm);
+    return isForDocker ? withContainers(events.build(), swarm) : swarm;
   }
 
   /// Adds the events of this node's containers. These alone need no leader.
@@ -138,14 +132,9 @@ public final class EventRoutes {
       throws StatusException, InterruptedException, IOException {
     for (var event = events.read(); event != null; event = events.read()) {
       if (wanted.test(event)) {
-        write(event, sink);
+        sink.write(line(event));
       }
     }
-  }
-
-  private static void write(Event event, Response.Sink sink)
-      throws IOException, InterruptedException {
-    sink.write((json(event) + "\n").getBytes(UTF_8));
   }
 
   /// Waits until this node is a manager: other nodes have no events of the swarm.
@@ -172,28 +161,21 @@ public final class EventRoutes {
     }
   }
 
-  private static JsonObject json(Event event) {
-    var attributes = new JsonObject();
-    event.getAttributesMap().forEach(attributes::addProperty);
-    var actor = new JsonObject();
-    actor.addProperty("ID", event.getActorId());
-    actor.add("Attributes", attributes);
-    var json = new JsonObject();
-    json.addProperty("Type", event.getType());
-    json.addProperty("Action", event.getAction());
-    json.add("Actor", actor);
-    var isLocal = event.getType().equals("container");
-    json.addProperty("scope", isLocal ? "local" : "swarm");
-    if (isLocal) {
-      // Older clients read these.
-      json.addProperty("status", event.getAction());
-      json.addProperty("id", event.getActorId());
-      json.addProperty("from", event.getAttributesOrDefault("image", ""));
-    }
+  private static byte[] line(Event event) {
     var time = event.getTime();
-    json.addProperty("time", time.getSeconds());
-    json.addProperty("timeNano", time.getSeconds() * NANOS_PER_SECOND + time.getNanos());
-    json.addProperty("index", event.getIndex());
-    return json;
+    var line =
+        EventLine.newBuilder()
+            .setType(event.getType())
+            .setAction(event.getAction())
+            .setScope("swarm")
+            .setTime(time.getSeconds())
+            .setTimeNano(time.getSeconds() * NANOS_PER_SECOND + time.getNanos())
+            .setIndex(event.getIndex());
+    line.getActorBuilder().setId(event.getActorId()).putAllAttributes(event.getAttributesMap());
+    if (event.getType().equals("container")) {
+      line.setScope("local").setStatus(event.getAction()).setId(event.getActorId());
+      line.setFrom(event.getAttributesOrDefault("image", ""));
+    }
+    return Reply.line(line.build());
   }
 }

@@ -1,31 +1,36 @@
 package dev.skein.api.route.system;
 
+import static dev.skein.api.operation.Access.OPEN;
+import static dev.skein.api.operation.Operation.operation;
+
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
 import java.util.List;
 import java.util.Map;
 
 /// `/metrics`, and `/livez` and `/readyz` in the format of Kubernetes and etcd.
-public final class MonitorRoutes {
+public record MonitorRoutes(Monitor monitor) {
   private static final Map<String, String> PROMETHEUS_TEXT =
       Map.of("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
 
-  private MonitorRoutes() {}
-
-  /// The three routes. They change nothing and show no secret.
-  public static List<Route> of(Monitor monitor) {
+  /// They change nothing and show no secret.
+  public List<Operation<?, ?>> operations() {
+    var text = Reply.bytes("text/plain");
     return List.of(
-        Route.of(
-            "GET", "/metrics", _ -> new Response.Text(200, monitor.metrics(), PROMETHEUS_TEXT)),
-        Route.of("GET", "/livez", request -> health(request, monitor.liveness())),
-        Route.of("GET", "/readyz", request -> health(request, monitor.readiness())));
+        operation("GET /metrics", "system.metrics", OPEN)
+            .answers(text, _ -> new Response.Text(200, monitor.metrics(), PROMETHEUS_TEXT)),
+        operation("GET /livez?exclude&verbose", "system.live", OPEN)
+            .answers(text.or(503), request -> health(request, monitor.liveness())),
+        operation("GET /readyz?exclude&verbose", "system.ready", OPEN)
+            .answers(text.or(503), request -> health(request, monitor.readiness())));
   }
 
-  private static Response health(Request request, List<Monitor.Check> checks) {
-    var excluded = request.query().getOrDefault("exclude", List.of());
+  private static Response health(ApiRequest<?> request, List<Monitor.Check> checks) {
+    var excluded = request.values("exclude");
     var names = checks.stream().map(Monitor.Check::name).toList();
     if (!names.containsAll(excluded)) {
       throw ApiException.badRequest(
@@ -43,7 +48,7 @@ public final class MonitorRoutes {
         lines.append("[-]%s failed: %s\n".formatted(check.name(), check.problem()));
       }
     }
-    var brief = healthy && !request.query().containsKey("verbose");
+    var brief = healthy && request.values("verbose").isEmpty();
     return new Response.Text(healthy ? 200 : 503, brief ? "ok\n" : lines.toString(), Map.of());
   }
 }

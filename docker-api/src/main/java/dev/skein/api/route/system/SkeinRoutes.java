@@ -1,93 +1,97 @@
 package dev.skein.api.route.system;
 
 import static dev.skein.api.http.ApiException.unavailable;
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.KEYS;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.Host;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiVersion;
-import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
-import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.Reply;
 import dev.skein.host.jvm.HeapUse;
-import dev.skein.proto.v1.ExplainServiceRequest;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.BundleFile;
+import dev.skein.proto.v1.DaemonInfo;
+import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.ReplicaDigest;
 import dev.skein.state.SnapshotCodec;
-import io.grpc.StatusException;
+import java.io.IOException;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 
-/// `/skein/v1/`: additions to Docker's API, in its style.
-public final class SkeinRoutes {
-  private final ApiConfig config;
-  private final ControlClient control;
-  private final LocalNode node;
-  private final Host host;
-  private final Instant startedAt;
-
-  public SkeinRoutes(
-      ApiConfig config, ControlClient control, LocalNode node, Host host, InstantSource clock) {
-    this.config = config;
-    this.control = control;
-    this.node = node;
-    this.host = host;
-    this.startedAt = clock.instant();
-  }
-
-  public List<Route> routes() {
+/// `/skein/v1/`: what a daemon tells about itself beyond Docker's API. Every daemon answers, in any
+/// state, but only a manager has a `state`.
+public record SkeinRoutes(
+    ApiConfig config, ControlClient control, LocalNode node, Host host, Instant startedAt) {
+  public List<Operation<?, ?>> operations() {
     return List.of(
-        Route.of("GET", "/skein/v1/node", this::node),
-        Route.of("GET", "/skein/v1/state", this::state),
-        Route.of("GET", "/skein/v1/services/{id}/explain", this::explain));
-  }
-
-  /// Explains why a service differs from its spec.
-  private Response explain(Request request) throws StatusException {
-    var asked = ExplainServiceRequest.newBuilder().setRef(request.parameter("id"));
-    return Response.json(ProtoJson.toJson(control.call().explainService(asked.build())));
+        operation("GET /skein/v1/node", "system.daemon", VIEW)
+            .answers(DaemonInfo.class, _ -> daemon()),
+        operation("GET /skein/v1/state", "swarm.state", VIEW)
+            .answers(ReplicaDigest.class, this::state),
+        operation("GET /skein/v1/doctor", "system.doctor", ADMIN)
+            .answers(Diagnosis.class, _ -> node.support().diagnose()),
+        operation("GET /skein/v1/support-bundle", "support-bundle.inspect", KEYS)
+            .answers(
+                Reply.views(BundleFile.class), _ -> new Response.Stream(Reply.JSON, this::bundle)));
   }
 
   /// This node and its daemon: versions, capabilities with the reasons for missing ones, memory.
-  private Response node(Request request) {
-    var json = new JsonObject();
-    json.addProperty("Version", config.version());
-    json.addProperty("ApiVersion", ApiVersion.MAX.toString());
-    json.addProperty("JavaVersion", Runtime.version().toString());
-    json.addProperty("OperatingSystem", host.operatingSystem());
-    json.addProperty("KernelVersion", host.kernelVersion());
-    json.addProperty("StateDirectory", config.stateDirectory().toString());
-    json.addProperty("Pid", ProcessHandle.current().pid());
-    json.addProperty("StartedAt", startedAt.toString());
-    json.add("Memory", memory());
-    json.add("Description", ProtoJson.toJson(node.description()));
-    json.add("Swarm", ProtoJson.toJson(node.info()));
-    return Response.json(json);
+  private DaemonInfo daemon() {
+    var heap = HeapUse.now();
+    return DaemonInfo.newBuilder()
+        .setVersion(config.version())
+        .setApiVersion(ApiVersion.MAX.toString())
+        .setJavaVersion(Runtime.version().toString())
+        .setOperatingSystem(host.operatingSystem())
+        .setKernelVersion(host.kernelVersion())
+        .setStateDirectory(config.stateDirectory().toString())
+        .setPid(ProcessHandle.current().pid())
+        .setStartedAt(Times.timestamp(startedAt))
+        .setMemory(
+            DaemonInfo.Memory.newBuilder()
+                .setResidentBytes(Host.residentBytes())
+                .setHeapUsedBytes(heap.usedBytes())
+                .setHeapCommittedBytes(heap.committedBytes())
+                .setHeapMaxBytes(Runtime.getRuntime().maxMemory()))
+        .setDescription(node.description())
+        .setSwarm(node.info())
+        .build();
   }
 
   /// The index and digest of this manager's own replica: managers at the same index have the same
   /// digest. Works without a leader, as it asks no other manager.
-  private Response state(Request request) {
+  private ReplicaDigest state(ApiRequest<?> request) {
     control.requireManager();
     var replica = node.replica();
     if (replica == null) {
       throw unavailable("This node is not a swarm manager (any more).");
     }
-    var json = new JsonObject();
-    json.addProperty("Index", replica.index());
-    json.addProperty("Digest", SnapshotCodec.digest(replica));
-    return Response.json(json).at(replica.index());
+    request.answerAt(replica.index());
+    return ReplicaDigest.newBuilder()
+        .setIndex(replica.index())
+        .setDigest(SnapshotCodec.digest(replica))
+        .build();
   }
 
-  private static JsonObject memory() {
-    var heap = HeapUse.now();
-    var json = new JsonObject();
-    json.addProperty("ResidentBytes", Host.residentBytes());
-    json.addProperty("HeapUsedBytes", heap.usedBytes());
-    json.addProperty("HeapCommittedBytes", heap.committedBytes());
-    json.addProperty("HeapMaxBytes", Runtime.getRuntime().maxMemory());
-    return json;
+  /// Writes a JSON array file by file, so that the client keeps the first ones if this daemon dies.
+  private void bundle(Response.Sink sink) throws IOException, InterruptedException {
+    var separator = new AtomicReference<>("");
+    sink.write("[".getBytes(UTF_8));
+    node.support()
+        .bundle(
+            file ->
+                sink.write((separator.getAndSet(",") + ProtoJson.toJson(file)).getBytes(UTF_8)));
+    sink.write("]".getBytes(UTF_8));
   }
 }

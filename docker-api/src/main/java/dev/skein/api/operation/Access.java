@@ -1,0 +1,31 @@
+package dev.skein.api.operation;
+
+import dev.skein.proto.v1.UserRole;
+
+/// What an operation reveals or changes, and so which role it needs.
+public enum Access {
+  /// Shows only that the daemon runs, and how well.
+  OPEN(UserRole.USER_ROLE_UNSPECIFIED),
+
+  /// Shows names and states, but no secret, token or value of a variable.
+  VIEW(UserRole.USER_ROLE_VIEWER),
+
+  /// Shows what applications are given or print: variables, commands, configs and logs.
+  INSPECT(UserRole.USER_ROLE_DEPLOYER),
+
+  /// Changes or enters what a stack consists of: services, networks, configs and secrets.
+  DEPLOY(UserRole.USER_ROLE_DEPLOYER),
+
+  /// Changes the swarm, or reaches into a node, its containers or its volumes.
+  ADMIN(UserRole.USER_ROLE_ADMIN),
+
+  /// Hands out tokens, keys, secrets or the logs of nodes. The audit log records even a read.
+  KEYS(UserRole.USER_ROLE_ADMIN);
+
+  /// The lowest role that has this access.
+  final UserRole role;
+
+  Access(UserRole role) {
+    this.role = role;
+  }
+}

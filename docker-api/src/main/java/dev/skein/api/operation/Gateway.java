@@ -1,0 +1,94 @@
+package dev.skein.api.operation;
+
+import com.google.protobuf.Message;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
+import dev.skein.api.http.Failures;
+import dev.skein.api.http.Request;
+import dev.skein.api.http.Response;
+import dev.skein.api.http.Route;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.Principal;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+
+/// Every request passes here on its way to its operation: checks the caller's access, and writes
+/// the audit log. Thread-safe.
+public final class Gateway {
+  /// A certificate's subject may be of any length, and gRPC limits the size of headers.
+  private static final int USER_CHARS_MAX = 1024;
+
+  private final LocalNode node;
+  private final Monitor monitor;
+  private final InstantSource clock;
+  private final AtomicReference<List<?>> lastThinned = new AtomicReference<>(List.of());
+
+  public Gateway(LocalNode node, Monitor monitor, InstantSource clock) {
+    this.node = node;
+    this.monitor = monitor;
+    this.clock = clock;
+  }
+
+  /// Who has made the request that this thread answers.
+  public Principal principal() {
+    var user = Client.current().user();
+    return Principal.newBuilder()
+        .setUser(user.substring(0, Math.min(user.length(), USER_CHARS_MAX)))
+        .setRole(node.roleOf(user))
+        .build();
+  }
+
+  /// The routes that serve the operations, in the same order.
+  public List<Route> routes(List<Operation<?, ?>> operations) {
+    return operations.stream().map(this::route).toList();
+  }
+
+  private Route route(Operation<?, ?> operation) {
+    var signature = operation.declaration().signature();
+    return Route.of(signature.method(), signature.path(), http -> answer(operation, http));
+  }
+
+  private <Q extends Message, A> Response answer(Operation<Q, A> operation, Request http)
+      throws Exception {
+    var declaration = operation.declaration();
+    var request = new ApiRequest<>(declaration, http);
+    var principal = principal();
+    var role = declaration.signature().access().role;
+    var isAllowed = Principals.has(principal, role);
+    if (isAllowed && !declaration.audit().isRecorded()) {
+      var answer = operation.handler().handle(request);
+      return operation.reply().writer().apply(answer).at(request.index());
+    }
+    var entry = new AuditEntry(declaration, http, node.replica());
+    Response response;
+    try {
+      if (!isAllowed) {
+        throw new ApiException(403, Principals.denial(principal, role));
+      }
+      var answer = operation.handler().handle(request);
+      response = operation.reply().writer().apply(answer).at(request.index());
+      entry.answered(operation.reply(), answer, response);
+    } catch (Exception e) {
+      response = Failures.answer(e, !declaration.signature().method().equals("GET"));
+      entry.failed(e, response);
+    }
+    // Before the client can learn the outcome.
+    record(entry.describing(request), declaration.audit());
+    return response;
+  }
+
+  private void record(AuditRecord.Builder record, Audit audit) {
+    if (audit.isThinned()) {
+      var seen = List.of(record.build(), TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
+      if (seen.equals(lastThinned.getAndSet(seen))) {
+        return;
+      }
+    }
+    monitor.record(record);
+  }
+}

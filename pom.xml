@@ -22,6 +22,7 @@
     <module>node</module>
     <module>cli</module>
     <module>chaos-tests</module>
+    <module>system-tests</module>
     <module>bench</module>
   </modules>
 
@@ -179,6 +180,35 @@
         <version>${project.version}</version>
       </dependency>
       <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-chaos</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-raft-state</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-worker</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-cli</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-chaos</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
@@ -324,6 +354,19 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
           <version>3.5.1</version>
+          <executions>
+            <execution>
+              <!-- A module that shares test code gives this a phase. Maven asks for the jar even if it skips the tests. -->
+              <id>test-jar</id>
+              <goals>
+                <goal>test-jar</goal>
+              </goals>
+              <phase>none</phase>
+              <configuration>
+                <skip>false</skip>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>

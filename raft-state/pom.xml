@@ -65,4 +65,25 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- The store without Raft, for the tests of other modules. -->
+            <id>test-jar</id>
+            <phase>package</phase>
+            <configuration>
+              <includes>
+                <include>dev/skein/state/InMemoryStore*</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

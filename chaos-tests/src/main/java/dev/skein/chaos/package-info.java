@@ -1,4 +1,4 @@
-/// The fault laboratory and the deterministic simulator.
+/// The fault laboratory.
 @NullMarked
 package dev.skein.chaos;
 

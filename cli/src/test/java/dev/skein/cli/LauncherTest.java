@@ -45,7 +45,8 @@ class LauncherTest {
     Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"25.0.3\"\n");
     script(jdk.resolve("bin/java"), "echo \"java $*\"");
     Path target = Files.createDirectories(checkout.resolve("cli/target"));
-    Files.createDirectories(checkout.resolve("chaos-tests/target/classes"));
+    Files.createFile(
+        Files.createDirectories(checkout.resolve("chaos-tests/target")).resolve("skein-chaos.jar"));
     Files.createDirectories(target.resolve("lib"));
     for (String jar : List.of("skein-cli.jar", "lib/gson-1.jar")) {
       Files.createFile(target.resolve(jar));
@@ -118,6 +119,14 @@ class LauncherTest {
         .contains("/cli/target/lib/*")
         .endsWith("dev.skein.cli.Main -H unix:///x daemon --x\n");
     assertThat(run(checkout.resolve("skein"), Map.of(), "whoami").output()).contains("-Xmx48m");
+  }
+
+  @Test
+  void onlyChaosCommandsHaveTheirJar() throws Exception {
+    assertThat(run(checkout.resolve("skein"), Map.of(), "chaos", "list").output())
+        .endsWith("/chaos-tests/target/skein-chaos.jar dev.skein.cli.Main chaos list\n");
+    assertThat(run(checkout.resolve("skein"), Map.of(), "daemon").output())
+        .doesNotContain("skein-chaos.jar");
   }
 
   @Test

@@ -2,10 +2,10 @@ package dev.skein.chaos.command;
 
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
-import dev.skein.chaos.lab.Clocks;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Member;
 import dev.skein.chaos.lab.Tracer;
+import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Table;
@@ -87,7 +87,7 @@ final class DoctorCommand {
     lines.add(
         line(
             "wrong clocks",
-            Clocks.available()
+            Clocks.library().isPresent()
                 ? Optional.empty()
                 : Optional.of("libfaketime is missing: apt-get install libfaketime")));
     context.println("This machine:");

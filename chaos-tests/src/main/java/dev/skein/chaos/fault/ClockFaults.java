@@ -1,8 +1,8 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
-import dev.skein.chaos.lab.Clocks;
 import dev.skein.chaos.lab.Detached;
+import dev.skein.cli.dev.Clocks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;

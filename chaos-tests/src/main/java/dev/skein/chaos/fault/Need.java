@@ -1,11 +1,11 @@
 package dev.skein.chaos.fault;
 
-import dev.skein.chaos.lab.Clocks;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Tracer;
+import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.SystemCommand;
 import java.nio.file.Files;
 import java.util.Optional;
@@ -24,8 +24,6 @@ public enum Need {
   DELAY,
   /// A disk of the node's own.
   DISK,
-  /// A containerd and a registry of the node's own.
-  SANDBOX,
   /// A tool that intercepts a daemon's system calls.
   TRACER,
   /// Daemons with an adjustable clock.
@@ -48,11 +46,6 @@ public enum Need {
       case SHAPER -> isolated.or(() -> tool("tc", "-V", "iproute2"));
       case DELAY -> isolated.or(DelayLine::missing);
       case DISK -> isolated;
-      case SANDBOX ->
-          lab.sandbox().isPresent()
-              ? isolated
-              : Optional.of(
-                  "needs root and: apt-get install containerd runc docker-registry busybox-static");
       case TRACER -> tool("strace", "-V", "strace").or(Tracer::missing);
       case CLOCK ->
           unless(

@@ -36,25 +36,6 @@ public final class History implements AutoCloseable {
     return new History(Files.newBufferedWriter(file));
   }
 
-  /// Reads a recorded history. Ignores an incomplete last line.
-  ///
-  /// @throws IOException if a line is not a record; the message has its number
-  public static History read(Path file) throws IOException {
-    var history = inMemory();
-    var text = Files.readString(file);
-    var complete = text.substring(0, text.lastIndexOf('\n') + 1);
-    var number = 0;
-    for (var line : complete.lines().toList()) {
-      number++;
-      try {
-        HistoryLine.read(line, history);
-      } catch (IllegalArgumentException e) {
-        throw new IOException(file + ", line " + number + ": " + e.getMessage(), e);
-      }
-    }
-    return history;
-  }
-
   /// Adds a finished operation.
   public synchronized void add(Operation operation) {
     requireRoom(operations);

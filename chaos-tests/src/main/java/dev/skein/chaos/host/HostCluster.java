@@ -163,9 +163,4 @@ public record HostCluster(
     command.addAll(List.of(words));
     return command;
   }
-
-  @Override
-  public void note(String what) {
-    // The run's own timeline has it.
-  }
 }

@@ -73,8 +73,8 @@ public interface Cluster {
   /// @param except the node not to ask
   List<String> command(Member except, String... words);
 
-  /// Adds a line to the record of actions.
-  void note(String what);
+  /// Tells of an action. The gate logs these notes; an experiment has its own timeline.
+  default void note(String what) {}
 
   /// A request to a daemon.
   @FunctionalInterface

@@ -1,212 +1,52 @@
 package dev.skein.chaos.lab;
 
-import com.google.gson.JsonObject;
-import dev.skein.chaos.check.LeaderTerms;
-import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.workload.Manager;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.dev.DevCluster;
-import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.framework.RealTime;
-import dev.skein.host.file.FileTree;
-import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/// A cluster of real daemons on this machine for experiments. It is either created for a run and
-/// removed after it, or the user's local cluster (`skein dev`).
+/// A cluster of real daemons on this machine for experiments: the local cluster of `skein dev`.
 ///
 /// Thread-safe.
 @RealTime
-public final class Lab implements Cluster, AutoCloseable {
+public class Lab implements Cluster {
 
-  private static final Logger LOG = LoggerFactory.getLogger(Lab.class);
-  private static final Path ROOTS = Path.of("/tmp");
-  private static final String ROOT_PREFIX = "skein-lab";
-  private static final String OWNER = "owner";
-  private static final String SANDBOX = "sandbox";
   private static final int LEADER_SECONDS = 2;
 
   private final DevCluster cluster;
   private final List<LabNode> nodes = new ArrayList<>();
   private final Map<String, String> launchers = new ConcurrentHashMap<>();
   private final String launcher;
-  private final boolean owned;
-  private volatile Consumer<String> notes = note -> {};
   private volatile @Nullable LabNode lastLeader;
-  private volatile @Nullable Sandbox sandbox;
 
-  private Lab(DevCluster cluster, String launcher, boolean owned) {
-    this.cluster = cluster;
+  /// Has no command's interrupts: ^C must not cut short the undoing of a fault.
+  Lab(Path root, String launcher) throws IOException {
+    this.cluster = clusterIn(root, launcher);
     this.launcher = launcher;
-    this.owned = owned;
-  }
-
-  /// The settings of a new lab.
-  ///
-  /// @param isolated whether each node has its own network and disk, which needs root
-  /// @param clocks whether the daemons' clocks are adjustable, which needs libfaketime
-  /// @param containers whether the nodes get a [Sandbox], which needs root
-  /// @param swarm the swarm's spec, in the format of Docker's API
-  /// @param environment variables for each daemon
-  public record Plan(
-      int managers,
-      int workers,
-      boolean isolated,
-      boolean clocks,
-      boolean containers,
-      JsonObject swarm,
-      Map<String, String> environment) {
-
-    /// Isolated nodes with the swarm's defaults.
-    public static Plan of(int managers, int workers) {
-      return new Plan(managers, workers, true, false, false, new JsonObject(), Map.of());
-    }
-
-    /// A copy with adjustable clocks.
-    public Plan withClocks() {
-      return new Plan(managers, workers, isolated, true, containers, swarm, environment);
-    }
-
-    /// A copy whose nodes can run containers.
-    public Plan withContainers() {
-      return new Plan(managers, workers, isolated, clocks, true, swarm, environment);
-    }
-
-    /// A copy whose nodes have their own network and disk, or not.
-    public Plan withIsolation(boolean own) {
-      return new Plan(managers, workers, own, clocks, containers, swarm, environment);
-    }
-
-    /// A copy with another spec of the swarm.
-    public Plan withSwarm(JsonObject spec) {
-      return new Plan(managers, workers, isolated, clocks, containers, spec, environment);
-    }
-
-    /// A copy with another variable for each daemon.
-    public Plan with(String variable, String value) {
-      var more = new HashMap<>(environment);
-      more.put(variable, value);
-      return new Plan(managers, workers, isolated, clocks, containers, swarm, Map.copyOf(more));
-    }
-  }
-
-  /// Creates a lab, after removing the labs of dead processes.
-  ///
-  /// @param launcher the `skein` script
-  public static Lab create(Path launcher, Plan plan) throws IOException {
-    sweep(launcher);
-    var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
-    var self = ProcessHandle.current();
-    // Another process would sweep a lab whose owner's file is still empty.
-    Files.move(
-        Files.writeString(root.resolve(OWNER + ".new"), ProcessStamp.of(self)), ownerFile(root));
-    var lab = new Lab(clusterIn(root, launcher), launcher.toString(), true);
-    try {
-      if (plan.containers()) {
-        lab.sandbox = Sandbox.create(root.resolve(SANDBOX));
-      }
-      lab.cluster.up(
-          plan.managers(),
-          plan.workers(),
-          plan.isolated(),
-          plan.swarm(),
-          node -> lab.prepare(plan, node));
-      for (var node : lab.cluster.nodes()) {
-        if (plan.clocks()) {
-          Clocks.reset(clock(node));
-        }
-      }
-    } catch (IOException | RuntimeException | Error e) {
-      lab.close();
-      throw e;
-    }
-    lab.load();
-    return lab;
-  }
-
-  private Map<String, String> prepare(Plan plan, DevNode node) throws IOException {
-    var environment = new HashMap<>(plan.environment());
-    if (plan.clocks()) {
-      environment.putAll(Clocks.environment(clock(node)));
-    }
-    if (sandbox != null) {
-      environment.putAll(sandbox.add(node.name(), node.inside()));
-    }
-    return environment;
-  }
-
-  private static Path clock(DevNode node) {
-    return node.directory().resolve(Clocks.FILE);
-  }
-
-  /// The user's local cluster as a lab; closing it changes nothing.
-  public static Lab of(DevCluster cluster, String launcher) throws IOException {
-    // Without the command's interrupts: ^C must not cut short the undoing of a fault.
-    var lab = new Lab(clusterIn(cluster.root(), Path.of(launcher)), launcher, false);
-    lab.load();
-    return lab;
-  }
-
-  private static DevCluster clusterIn(Path root, Path launcher) {
-    return new DevCluster(root, launcher.toString(), System::nanoTime, Interrupts.NONE);
-  }
-
-  private void load() throws IOException {
     for (var node : cluster.nodes()) {
       nodes.add(new LabNode(this, node));
     }
   }
 
-  /// Each PID namespace has its own name for the file: owners in other namespaces would seem dead.
-  private static Path ownerFile(Path root) throws IOException {
-    return root.resolve(OWNER + "-" + Files.getAttribute(Path.of("/proc/self/ns/pid"), "unix:ino"));
+  /// The user's local cluster as a lab.
+  public static Lab of(DevCluster cluster, String launcher) throws IOException {
+    return new Lab(cluster.root(), launcher);
   }
 
-  /// Removes the labs of dead processes.
-  private static void sweep(Path launcher) throws IOException {
-    try (var roots = Files.newDirectoryStream(ROOTS, ROOT_PREFIX + "*")) {
-      for (var root : roots) {
-        var owner = ownerFile(root);
-        if (Files.exists(owner) && ProcessStamp.read(owner).isEmpty()) {
-          try {
-            remove(clusterIn(root, launcher));
-          } catch (IOException e) {
-            // What an old lab leaves must not prevent new ones.
-            LOG.warn("the old lab {} can't be removed: {}", root, e.getMessage());
-            Files.deleteIfExists(owner);
-          }
-        }
-      }
-    }
-  }
-
-  /// Sets the listener for the record of actions.
-  public void onNote(Consumer<String> listener) {
-    notes = listener;
-  }
-
-  /// Adds a line to the record of actions.
-  @Override
-  public void note(String what) {
-    notes.accept(what);
+  static DevCluster clusterIn(Path root, String launcher) {
+    return new DevCluster(root, launcher, System::nanoTime, Interrupts.NONE);
   }
 
   /// All nodes, managers first.
@@ -299,11 +139,6 @@ public final class Lab implements Cluster, AutoCloseable {
     return launchers.getOrDefault(node.name(), launcher);
   }
 
-  /// The registry, its image and the nodes' containerds, if the plan had containers.
-  public Optional<Sandbox> sandbox() {
-    return Optional.ofNullable(sandbox);
-  }
-
   /// The script that starts this lab's daemons.
   public String launcher() {
     return launcher;
@@ -350,39 +185,7 @@ public final class Lab implements Cluster, AutoCloseable {
     return command;
   }
 
-  /// The leaders and their terms so far, from the managers' logs.
-  public List<Reign> reigns() throws IOException {
-    var reigns = new ArrayList<Reign>();
-    for (var manager : managers()) {
-      var log = Files.readAllLines(manager.log(), StandardCharsets.ISO_8859_1);
-      reigns.addAll(LeaderTerms.of(manager.name(), log));
-    }
-    return reigns;
-  }
-
   DevCluster cluster() {
     return cluster;
-  }
-
-  /// Removes a lab made by [#create], with everything that runs in it.
-  @Override
-  public void close() throws IOException {
-    if (owned) {
-      remove(cluster);
-    }
-  }
-
-  private static void remove(DevCluster cluster) throws IOException {
-    try {
-      Sandbox.revive(cluster.root().resolve(SANDBOX));
-    } catch (IOException e) {
-      LOG.warn("containers of {} may stay: {}", cluster.root(), e.getMessage());
-    }
-    try {
-      cluster.down();
-    } finally {
-      Sandbox.remove(cluster.root().resolve(SANDBOX));
-    }
-    FileTree.delete(cluster.root());
   }
 }

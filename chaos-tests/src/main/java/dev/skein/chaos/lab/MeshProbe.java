@@ -11,17 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /// Calls a published port through every node's mesh, each time on a new connection, and keeps the
 /// latest calls. Each node has its own caller with one call at a time, so that a node that does not
 /// answer delays no other. Nodes whose daemon is down are skipped: clients would not call a dead
 /// machine twice.
-///
-/// Optionally, a second caller for each node keeps its connection until an answer says
-/// `Connection: close`. It loses a call if the connection ends without that, which a caller with
-/// new connections can't notice.
 ///
 /// Thread-safe.
 public final class MeshProbe implements AutoCloseable {
@@ -29,7 +25,7 @@ public final class MeshProbe implements AutoCloseable {
   private static final int REMEMBERED_MAX = 20_000;
 
   /// A machine with two cores sometimes stalls, but not this long.
-  private static final int TIMEOUT_MS = 5_000;
+  public static final int TIMEOUT_MS = 5_000;
   private static final int ANSWER_BYTES_MAX = 4_096;
 
   /// Time to connect, and for an answer in two parts, with some reserve.
@@ -67,26 +63,24 @@ public final class MeshProbe implements AutoCloseable {
   /// @param pause between two calls to any node; for each node, multiplied by the number of nodes
   /// @param nanoTime monotonic clock in nanoseconds
   public static MeshProbe start(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
-    return new MeshProbe(cluster, port, pause, nanoTime).call(false);
+    var probe = new MeshProbe(cluster, port, pause, nanoTime);
+    return probe.call(false, address -> () -> probe.answers(address));
   }
 
-  /// Like [#start], with a second caller for each node that keeps its connection. The service must
-  /// send a `Content-Length`.
-  public static MeshProbe startBoth(
-      Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
-    return start(cluster, port, pause, nanoTime).call(true);
-  }
-
-  private MeshProbe call(boolean keep) {
+  /// Starts a further caller for each node.
+  ///
+  /// @param keep whether these callers keep their connections
+  /// @param callers makes the caller for a node's address
+  public MeshProbe call(boolean keep, Function<String, Caller> callers) {
     for (var node : cluster.nodes()) {
       var name = "mesh-%s-%d-%s".formatted(keep ? "keeper" : "probe", port, node.name());
-      threads.add(Thread.ofPlatform().daemon().name(name).start(() -> run(node, keep)));
+      var caller = callers.apply(node.address());
+      threads.add(Thread.ofPlatform().daemon().name(name).start(() -> run(node, caller, keep)));
     }
     return this;
   }
 
-  @SuppressWarnings("try") // A closed keeper connects again.
-  private void run(Member node, boolean keep) {
+  private void run(Member node, Caller caller, boolean keep) {
     try {
       var network = cluster.network();
       if (network.isPresent()) {
@@ -96,61 +90,29 @@ public final class MeshProbe implements AutoCloseable {
       cluster.note("the mesh can't be probed: " + e.getMessage());
       return;
     }
-    try (var keeper = new Keeper(node.address())) {
-      while (!stopped) {
-        if (runs(node)) {
-          var begin = nanoTime.getAsLong();
-          underWay.put(Thread.currentThread(), begin);
-          var answered = keep ? keeper.answers() : answers(node.address());
-          remember(new Call(node.name(), begin, nanoTime.getAsLong() - begin, answered, keep));
-          underWay.remove(Thread.currentThread());
-        } else {
-          keeper.close();
-        }
-        LockSupport.parkNanos(pause.toNanos());
+    while (!stopped) {
+      if (runs(node)) {
+        var begin = nanoTime.getAsLong();
+        underWay.put(Thread.currentThread(), begin);
+        var answered = caller.answers();
+        remember(new Call(node.name(), begin, nanoTime.getAsLong() - begin, answered, keep));
+        underWay.remove(Thread.currentThread());
+      } else {
+        caller.disconnect();
       }
+      LockSupport.parkNanos(pause.toNanos());
     }
+    caller.disconnect();
   }
 
-  /// A client that keeps its connection.
-  private final class Keeper implements AutoCloseable {
-    private final String address;
-    private @Nullable HttpConnection connection;
+  /// A client of one node.
+  public interface Caller {
 
-    Keeper(String address) {
-      this.address = address;
-    }
+    /// Makes a call, and tells whether it was answered.
+    boolean answers();
 
-    boolean answers() {
-      try {
-        var open = connection;
-        if (open == null) {
-          open = new HttpConnection(address, port, TIMEOUT_MS);
-          connection = open;
-        }
-        if (!open.get("/", true)) {
-          close();
-        }
-        return true;
-      } catch (IOException e) {
-        close();
-        return false;
-      }
-    }
-
-    /// Closes the connection; the next call opens a new one.
-    @Override
-    public void close() {
-      var open = connection;
-      connection = null;
-      if (open != null) {
-        try {
-          open.close();
-        } catch (IOException e) {
-          cluster.note("a probe's connection to %s: %s".formatted(address, e.getMessage()));
-        }
-      }
-    }
+    /// Closes a connection that was kept; the next call opens a new one.
+    default void disconnect() {}
   }
 
   private static boolean runs(Member node) {

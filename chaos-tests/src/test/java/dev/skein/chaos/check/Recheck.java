@@ -1,6 +1,7 @@
 package dev.skein.chaos.check;
 
 import dev.skein.chaos.history.History;
+import dev.skein.chaos.history.HistoryReader;
 import dev.skein.chaos.history.StateCopy;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -32,7 +33,7 @@ public final class Recheck {
       return 2;
     }
     var code = 0;
-    for (var verdict : verdicts(History.read(Path.of(args[0])))) {
+    for (var verdict : verdicts(HistoryReader.read(Path.of(args[0])))) {
       out.println(verdict);
       code =
           switch (verdict) {

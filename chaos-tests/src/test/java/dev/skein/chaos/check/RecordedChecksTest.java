@@ -14,6 +14,7 @@ import dev.skein.chaos.check.KeptWrites.Final;
 import dev.skein.chaos.check.KeptWrites.Held;
 import dev.skein.chaos.history.Content;
 import dev.skein.chaos.history.History;
+import dev.skein.chaos.history.HistoryReader;
 import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.Outcome;
@@ -256,7 +257,7 @@ class RecordedChecksTest {
       history.add(new StateCopy("m1", 5, "a"));
     }
     Files.writeString(file, "{\"client\":1,\"ke", StandardOpenOption.APPEND);
-    var again = History.read(file);
+    var again = HistoryReader.read(file);
     assertThat(again.operations()).isEqualTo(made);
     assertThat(again.notices()).containsExactly(WatchEvent.began("m1", 4), event(5, "create"));
     assertThat(again.copies()).containsExactly(new StateCopy("m1", 5, "a"));
@@ -296,6 +297,6 @@ class RecordedChecksTest {
   @Test
   void aLineThatIsNoRecordIsNamed(@TempDir Path directory) throws IOException {
     var file = Files.writeString(directory.resolve("history.jsonl"), "[]\n");
-    assertThatThrownBy(() -> History.read(file)).hasMessageContaining("line 1");
+    assertThatThrownBy(() -> HistoryReader.read(file)).hasMessageContaining("line 1");
   }
 }

@@ -2,11 +2,11 @@ package dev.skein.chaos.experiment;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.experiment.QuorumTest.FakeSight;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.host.HostNode;
+import dev.skein.testcluster.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;

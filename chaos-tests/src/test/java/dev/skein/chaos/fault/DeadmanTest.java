@@ -3,7 +3,7 @@ package dev.skein.chaos.fault;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.chaos.cluster.Await;
+import dev.skein.testcluster.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

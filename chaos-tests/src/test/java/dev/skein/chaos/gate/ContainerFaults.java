@@ -4,7 +4,7 @@ import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Need;
 import dev.skein.chaos.fault.Site;
-import dev.skein.chaos.lab.Lab;
+import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.Sandbox;
@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// Faults of a node's containerd and registry. Each brings its own services, checks what becomes of
 /// them, and removes them. They need no dead-man process: all that they hurt goes with the lab.
@@ -44,11 +45,19 @@ final class ContainerFaults {
   private ContainerFaults() {}
 
   private static Fault fault(String name, String summary, String expected, Fault.Action action) {
-    return new Fault(name, summary, expected, List.of(Need.SANDBOX), true, List.of(), action);
+    return new Fault(name, summary, expected, List.of(Need.DISK), true, List.of(), action);
+  }
+
+  /// Why a lab can't have one of these faults; empty if it can, and for other faults.
+  static Optional<String> unsupported(Fault fault, TestLab lab) {
+    return ALL.contains(fault) && lab.sandbox().isEmpty()
+        ? Optional.of(
+            "needs root and: apt-get install containerd runc docker-registry busybox-static")
+        : Optional.empty();
   }
 
   private static Sandbox sandbox(Site site) {
-    return ((Lab) site.cluster()).sandbox().orElseThrow();
+    return ((TestLab) site.cluster()).sandbox().orElseThrow();
   }
 
   private static Injection killContainerd(Site site) throws IOException {

@@ -9,17 +9,17 @@ import dev.skein.chaos.fault.NotNowException;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.gate.GatePlan.Step;
 import dev.skein.chaos.history.History;
-import dev.skein.chaos.lab.Clocks;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.MeshProbe.Call;
 import dev.skein.chaos.lab.PostMortem;
+import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.workload.Audit;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
+import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -112,8 +112,8 @@ final class Gate {
     Files.createDirectories(directory);
     var isolated = Isolation.missing();
     isolated.ifPresent(why -> says.accept("nodes share this machine's network: " + why));
-    var plan = Lab.Plan.of(3, workers).withIsolation(isolated.isEmpty());
-    if (Clocks.available()) {
+    var plan = TestLab.Plan.of(3, workers).withIsolation(isolated.isEmpty());
+    if (Clocks.library().isPresent()) {
       plan = plan.withClocks();
     }
     if (isolated.isEmpty() && Sandbox.isAvailable()) {
@@ -124,7 +124,7 @@ final class Gate {
     // On a busy machine a killed daemon takes over 3 s to come back. With the default of 1 s its
     // tasks would be replaced by then.
     swarm.add("Dispatcher", JsonParser.parseString("{\"HeartbeatPeriod\": 2000000000}"));
-    try (var lab = Lab.create(launcher, plan.withSwarm(swarm))) {
+    try (var lab = TestLab.create(launcher, plan.withSwarm(swarm))) {
       try {
         var result = run(lab, steps);
         if (!result.passed()) {
@@ -142,7 +142,7 @@ final class Gate {
     }
   }
 
-  private Result run(Lab lab, Iterator<Step> steps) throws IOException, InterruptedException {
+  private Result run(TestLab lab, Iterator<Step> steps) throws IOException, InterruptedException {
     var begin = System.nanoTime();
     lab.onNote(note -> says.accept("%8.2f  %s".formatted((System.nanoTime() - begin) / 1e9, note)));
     Services.create(lab, SOON);
@@ -160,8 +160,9 @@ final class Gate {
                 settings.answerSeconds(),
                 System::nanoTime);
         var mesh =
-            MeshProbe.startBoth(
-                lab, Services.PORT, CALL_PAUSE.dividedBy(lab.nodes().size()), System::nanoTime)) {
+            MeshProbe.start(
+                    lab, Services.PORT, CALL_PAUSE.dividedBy(lab.nodes().size()), System::nanoTime)
+                .call(true, address -> new KeepAliveCaller(address, lab::note))) {
       awaitAnswers(lab, mesh);
       if (!workload.awaitChanges(100, SOON)) {
         throw new IOException("the workload does not get going");
@@ -190,7 +191,7 @@ final class Gate {
   }
 
   /// Waits until every node's mesh answers, before the first fault.
-  private static void awaitAnswers(Lab lab, MeshProbe mesh) throws IOException {
+  private static void awaitAnswers(TestLab lab, MeshProbe mesh) throws IOException {
     var from = System.nanoTime();
     lab.await(
         new Condition(
@@ -209,11 +210,11 @@ final class Gate {
   }
 
   private void inject(
-      Lab lab, Step step, Workload workload, TaskMonitor monitor, MeshProbe mesh, Random random)
+      TestLab lab, Step step, Workload workload, TaskMonitor monitor, MeshProbe mesh, Random random)
       throws IOException {
     var row = step.row();
     var fault = row.findFault().orElseThrow();
-    var unsupported = fault.unsupported(lab);
+    var unsupported = ContainerFaults.unsupported(fault, lab).or(() -> fault.unsupported(lab));
     if (unsupported.isPresent()) {
       matrix.skip(row, unsupported.get());
       return;
@@ -294,7 +295,7 @@ final class Gate {
     return Map.of("peers", target.name().equals("m1") ? "m2" : "m1");
   }
 
-  private static List<LabNode> targets(Lab lab, Row row, Random random) throws IOException {
+  private static List<LabNode> targets(TestLab lab, Row row, Random random) throws IOException {
     return switch (row.target()) {
       case LEADER -> List.of(lab.leader(SOON));
       case FOLLOWER -> List.of(any(lab.followers(SOON), random));
@@ -330,12 +331,12 @@ final class Gate {
     }
   }
 
-  private void keep(Lab lab) throws IOException {
+  private void keep(TestLab lab) throws IOException {
     PostMortem.keepLogs(lab, directory);
     PostMortem.keepStates(lab, directory);
   }
 
-  private void keepOrSay(Lab lab) {
+  private void keepOrSay(TestLab lab) {
     try {
       keep(lab);
     } catch (IOException | RuntimeException e) {

@@ -1,8 +1,8 @@
 package dev.skein.chaos.gate;
 
 import com.google.gson.JsonElement;
-import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
+import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
@@ -19,7 +19,7 @@ import java.util.Set;
 /// The gate's last step: creates and removes a service with as many replicas as the API accepts,
 /// while clients work. No node matches its constraint, so only the managers have the load. The
 /// leader must stay, and writes must still be acknowledged.
-record ManyReplicas(Lab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
+record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   private static final String SERVICE = "crowd";
 
   private static final long REPLICAS = SpecLimits.DEFAULT.replicasMax();

@@ -2,13 +2,13 @@ package dev.skein.chaos.lab;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.Await;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.proto.v1.Protocol;
+import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

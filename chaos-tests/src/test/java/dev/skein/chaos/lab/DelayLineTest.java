@@ -3,9 +3,9 @@ package dev.skein.chaos.lab;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.NeedsRoot;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;

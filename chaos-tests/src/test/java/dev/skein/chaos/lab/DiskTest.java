@@ -2,10 +2,10 @@ package dev.skein.chaos.lab;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.NeedsRoot;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.testcluster.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

@@ -4,9 +4,9 @@ import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.check.UniqueEndpoints;
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.history.History;
-import dev.skein.chaos.lab.Lab;
-import dev.skein.chaos.lab.Lab.Plan;
 import dev.skein.chaos.lab.PostMortem;
+import dev.skein.chaos.lab.TestLab;
+import dev.skein.chaos.lab.TestLab.Plan;
 import dev.skein.chaos.workload.Audit;
 import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
@@ -103,7 +103,7 @@ public final class SabotageRun {
   private SabotageResult in(Path launcher, Plan plan, boolean sabotaged)
       throws IOException, InterruptedException {
     var begin = System.nanoTime();
-    try (var lab = Lab.create(launcher, plan)) {
+    try (var lab = TestLab.create(launcher, plan)) {
       lab.onNote(says);
       says.accept(
           "%s: %d daemons run after %d ms"
@@ -130,7 +130,7 @@ public final class SabotageRun {
     }
   }
 
-  private void keep(Lab lab) {
+  private void keep(TestLab lab) {
     if (remains != null) {
       try {
         PostMortem.keepLogs(lab, remains);
@@ -140,7 +140,7 @@ public final class SabotageRun {
     }
   }
 
-  private void requireBuiltIn(Lab lab) throws IOException {
+  private void requireBuiltIn(TestLab lab) throws IOException {
     for (var node : lab.nodes()) {
       if (!node.logFrom(0).contains(SabotageAgent.BUILT_IN + defect.label())) {
         throw new IOException(
@@ -150,7 +150,7 @@ public final class SabotageRun {
     }
   }
 
-  private List<Verdict> verdicts(Lab lab) throws IOException, InterruptedException {
+  private List<Verdict> verdicts(TestLab lab) throws IOException, InterruptedException {
     var managers = lab.entries();
     if (defect.needsPowerCut()) {
       // The power cut should lose acknowledged changes, not the cluster itself.
@@ -192,7 +192,7 @@ public final class SabotageRun {
     }
   }
 
-  private static void cutPower(Lab lab) throws IOException {
+  private static void cutPower(TestLab lab) throws IOException {
     for (var node : lab.nodes()) {
       node.cutPower();
     }
@@ -201,7 +201,7 @@ public final class SabotageRun {
 
   /// Restarts all daemons until the check of leaders' terms fails. One restart is usually enough.
   /// But after split votes, the first election ends in a new, later term.
-  private static void restart(Lab lab) throws IOException {
+  private static void restart(TestLab lab) throws IOException {
     for (var i = 0; i < RESTARTS && LeaderTerms.check(lab.reigns()) instanceof Verdict.Held; i++) {
       for (var node : lab.nodes()) {
         node.kill();
@@ -214,7 +214,7 @@ public final class SabotageRun {
     }
   }
 
-  private static void launch(Lab lab) throws IOException {
+  private static void launch(TestLab lab) throws IOException {
     for (var node : lab.nodes()) {
       node.launch();
     }

@@ -3,12 +3,13 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
-import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.Launcher;
-import dev.skein.chaos.cluster.NeedsRoot;
-import dev.skein.chaos.cluster.Outcome;
-import dev.skein.chaos.cluster.Script;
 import dev.skein.host.file.FileTree;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.NeedsRoot;
+import dev.skein.testcluster.Outcome;
+import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testcluster.Script;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,12 +2,13 @@ package dev.skein.chaos.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.Launcher;
 import dev.skein.chaos.fault.ActiveFault;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.LabNode;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.ReleaseOnly;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /// Faults whose injecting process is killed, or that undo themselves, leave the cluster as it was
 /// before. `DeadmanTest` tests the dead-man process alone.
-abstract class DeadmanStory extends LabStory {
+public abstract class DeadmanStory extends LabStory {
 
   /// Only daemons of the other build have this in their environment.
   private static final String OTHER_BUILD = "SKEIN_TEST_BUILD=other";

@@ -3,8 +3,9 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
-import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.lab.Condition;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.ReleaseOnly;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Faults that take more than a signal or a packet filter rule, in a lab of real daemons: they have
 /// the promised effect, and the cluster survives them.
-abstract class FaultStory extends LabStory {
+public abstract class FaultStory extends LabStory {
 
   private static final String TOOK_OVER = "took over the leader's snapshot";
 

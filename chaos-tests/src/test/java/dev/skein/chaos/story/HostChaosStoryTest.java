@@ -1,14 +1,15 @@
 package dev.skein.chaos.story;
 
-import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.Launcher;
-import dev.skein.chaos.cluster.Outcome;
-import dev.skein.chaos.cluster.Script;
-import dev.skein.chaos.cluster.TestCluster;
 import dev.skein.node.directory.DaemonProcess;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.Outcome;
+import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testcluster.Script;
+import dev.skein.testcluster.TestCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,13 +2,13 @@ package dev.skein.chaos.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.cluster.Await;
-import dev.skein.chaos.cluster.Launcher;
-import dev.skein.chaos.cluster.NeedsRoot;
-import dev.skein.chaos.cluster.Outcome;
-import dev.skein.chaos.cluster.Script;
-import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
+import dev.skein.chaos.lab.TestLab;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.NeedsRoot;
+import dev.skein.testcluster.Outcome;
+import dev.skein.testcluster.Script;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -60,7 +60,7 @@ class HostPartitionStoryTest {
   @Test
   void aNodeIsCutOffByItsOwnPacketFilterAndHealedByItsOwnClock() throws Exception {
     var file = Files.writeString(directory.resolve("cut.yaml"), EXPERIMENT).toString();
-    try (var lab = Lab.create(Launcher.script(), Lab.Plan.of(1, 1))) {
+    try (var lab = TestLab.create(Launcher.script(), TestLab.Plan.of(1, 1))) {
       var manager = lab.node("m1");
       var worker = lab.node("w1");
       assertThat(skein(manager, "chaos", "run", file).failed().err())

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.chaos.cluster.Await;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Site;
-import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.NetworkNamespace;
+import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.ApiException;
+import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -24,22 +24,22 @@ import org.junit.jupiter.api.BeforeAll;
 
 /// A story about faults in a lab of real daemons, three managers and a worker, with its helper
 /// methods. Needs root, strace and libfaketime.
-abstract class LabStory {
+public abstract class LabStory {
 
-  static final Duration SOON = Duration.ofMinutes(2);
+  public static final Duration SOON = Duration.ofMinutes(2);
   static final Duration DEADMAN = Duration.ofMinutes(10);
-  static final int RPC_PORT = 2377;
+  public static final int RPC_PORT = 2377;
 
   /// The least time to connect to a far node: twice the delay, less the jitter.
   static final Duration FAR = Duration.ofMillis(180);
 
   /// Number of entries after which a manager takes the next snapshot.
-  static final int SNAPSHOT_INTERVAL = 100;
+  public static final int SNAPSHOT_INTERVAL = 100;
 
   /// [SharedLabStoryTest] sets both.
-  static Path directory;
+  public static Path directory;
 
-  static Lab lab;
+  public static TestLab lab;
 
   @BeforeAll
   static void removeTheServicesOfEarlierStories() throws IOException {
@@ -48,7 +48,7 @@ abstract class LabStory {
     }
   }
 
-  static Injection inject(String name, LabNode node, Map<String, String> options)
+  public static Injection inject(String name, LabNode node, Map<String, String> options)
       throws IOException {
     var fault = Catalogue.find(name).orElseThrow();
     assertThat(fault.unsupported(lab)).isEmpty();
@@ -114,7 +114,7 @@ abstract class LabStory {
         });
   }
 
-  static void remove(String service) throws IOException {
+  public static void remove(String service) throws IOException {
     lab.remove(service);
   }
 

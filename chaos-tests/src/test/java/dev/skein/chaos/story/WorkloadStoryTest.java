@@ -1,15 +1,14 @@
 package dev.skein.chaos.story;
 
-import static dev.skein.chaos.cluster.Cli.words;
+import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.check.LeaderTerms;
 import dev.skein.chaos.check.LeaderTerms.Reign;
 import dev.skein.chaos.check.Linearizability;
 import dev.skein.chaos.check.Verdict;
-import dev.skein.chaos.cluster.TestCluster;
-import dev.skein.chaos.cluster.TestNode;
 import dev.skein.chaos.history.History;
+import dev.skein.chaos.history.HistoryReader;
 import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.Outcome;
@@ -19,6 +18,9 @@ import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.client.Endpoint;
+import dev.skein.testcluster.ReleaseOnly;
+import dev.skein.testcluster.TestCluster;
+import dev.skein.testcluster.TestNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,7 +100,7 @@ final class WorkloadStoryTest {
       assertHeld(monitor.awaitConvergence(SOON));
       assertThat(monitor.verdicts()).hasSize(2).allSatisfy(WorkloadStoryTest::assertHeld);
     }
-    requireToBeCaughtWhenForged(History.read(file).operations());
+    requireToBeCaughtWhenForged(HistoryReader.read(file).operations());
   }
 
   /// Hangs the leader. Its clients wait, and when it resumes it still considers itself the leader

@@ -1,5 +1,2 @@
-/// The whole story with real daemons: users' work with a cluster, and the faults that it meets.
-@NullMarked
+/// `skein chaos` and its faults on real daemons.
 package dev.skein.chaos.story;
-
-import org.jspecify.annotations.NullMarked;

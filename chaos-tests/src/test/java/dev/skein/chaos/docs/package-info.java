@@ -1,2 +1,0 @@
-/// Tests of the manual that need no daemon.
-package dev.skein.chaos.docs;

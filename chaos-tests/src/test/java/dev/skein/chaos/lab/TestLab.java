@@ -1,0 +1,207 @@
+package dev.skein.chaos.lab;
+
+import com.google.gson.JsonObject;
+import dev.skein.chaos.check.LeaderTerms;
+import dev.skein.chaos.check.LeaderTerms.Reign;
+import dev.skein.cli.dev.Clocks;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ProcessStamp;
+import dev.skein.host.file.FileTree;
+import dev.skein.testcluster.FakeTime;
+import dev.skein.worker.sandbox.Sandbox;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A lab that a test or the gate creates, and removes again. Thread-safe.
+public final class TestLab extends Lab implements AutoCloseable {
+
+  private static final Logger LOG = LoggerFactory.getLogger(TestLab.class);
+  private static final Path ROOTS = Path.of("/tmp");
+  private static final String ROOT_PREFIX = "skein-lab";
+  private static final String OWNER = "owner";
+  private static final String SANDBOX = "sandbox";
+
+  private final @Nullable Sandbox sandbox;
+  private volatile Consumer<String> notes = note -> {};
+
+  private TestLab(Path root, Path launcher, @Nullable Sandbox sandbox) throws IOException {
+    super(root, launcher.toString());
+    this.sandbox = sandbox;
+  }
+
+  /// The settings of a new lab.
+  ///
+  /// @param isolated whether each node has its own network and disk, which needs root
+  /// @param clocks whether the daemons' clocks are adjustable, which needs libfaketime
+  /// @param containers whether the nodes get a [Sandbox], which needs root
+  /// @param swarm the swarm's spec, in the format of Docker's API
+  /// @param environment variables for each daemon
+  public record Plan(
+      int managers,
+      int workers,
+      boolean isolated,
+      boolean clocks,
+      boolean containers,
+      JsonObject swarm,
+      Map<String, String> environment) {
+
+    /// Isolated nodes with the swarm's defaults.
+    public static Plan of(int managers, int workers) {
+      return new Plan(managers, workers, true, false, false, new JsonObject(), Map.of());
+    }
+
+    /// A copy with adjustable clocks.
+    public Plan withClocks() {
+      return new Plan(managers, workers, isolated, true, containers, swarm, environment);
+    }
+
+    /// A copy whose nodes can run containers.
+    public Plan withContainers() {
+      return new Plan(managers, workers, isolated, clocks, true, swarm, environment);
+    }
+
+    /// A copy whose nodes have their own network and disk, or not.
+    public Plan withIsolation(boolean own) {
+      return new Plan(managers, workers, own, clocks, containers, swarm, environment);
+    }
+
+    /// A copy with another spec of the swarm.
+    public Plan withSwarm(JsonObject spec) {
+      return new Plan(managers, workers, isolated, clocks, containers, spec, environment);
+    }
+
+    /// A copy with another variable for each daemon.
+    public Plan with(String variable, String value) {
+      var more = new HashMap<>(environment);
+      more.put(variable, value);
+      return new Plan(managers, workers, isolated, clocks, containers, swarm, Map.copyOf(more));
+    }
+  }
+
+  /// Creates a lab, after removing the labs of dead processes.
+  ///
+  /// @param launcher the `skein` script
+  public static TestLab create(Path launcher, Plan plan) throws IOException {
+    sweep(launcher);
+    var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
+    var self = ProcessHandle.current();
+    // Another process would sweep a lab whose owner's file is still empty.
+    Files.move(
+        Files.writeString(root.resolve(OWNER + ".new"), ProcessStamp.of(self)), ownerFile(root));
+    var cluster = clusterIn(root, launcher.toString());
+    try {
+      var sandbox = plan.containers() ? Sandbox.create(root.resolve(SANDBOX)) : null;
+      cluster.up(
+          plan.managers(),
+          plan.workers(),
+          plan.isolated(),
+          plan.swarm(),
+          node -> prepare(plan, node, sandbox));
+      for (var node : cluster.nodes()) {
+        if (plan.clocks()) {
+          Clocks.reset(clock(node));
+        }
+      }
+      return new TestLab(root, launcher, sandbox);
+    } catch (IOException | RuntimeException | Error e) {
+      remove(cluster);
+      throw e;
+    }
+  }
+
+  private static Map<String, String> prepare(Plan plan, DevNode node, @Nullable Sandbox sandbox)
+      throws IOException {
+    var environment = new HashMap<>(plan.environment());
+    if (plan.clocks()) {
+      environment.putAll(FakeTime.environment(clock(node)));
+    }
+    if (sandbox != null) {
+      environment.putAll(sandbox.add(node.name(), node.inside()));
+    }
+    return environment;
+  }
+
+  private static Path clock(DevNode node) {
+    return node.directory().resolve(Clocks.FILE);
+  }
+
+  /// Each PID namespace has its own name for the file: owners in other namespaces would seem dead.
+  private static Path ownerFile(Path root) throws IOException {
+    return root.resolve(OWNER + "-" + Files.getAttribute(Path.of("/proc/self/ns/pid"), "unix:ino"));
+  }
+
+  /// Removes the labs of dead processes.
+  private static void sweep(Path launcher) throws IOException {
+    try (var roots = Files.newDirectoryStream(ROOTS, ROOT_PREFIX + "*")) {
+      for (var root : roots) {
+        var owner = ownerFile(root);
+        if (Files.exists(owner) && ProcessStamp.read(owner).isEmpty()) {
+          try {
+            remove(clusterIn(root, launcher.toString()));
+          } catch (IOException e) {
+            // What an old lab leaves must not prevent new ones.
+            LOG.warn("the old lab {} can't be removed: {}", root, e.getMessage());
+            Files.deleteIfExists(owner);
+          }
+        }
+      }
+    }
+  }
+
+  /// Sets the listener for the record of actions.
+  public void onNote(Consumer<String> listener) {
+    notes = listener;
+  }
+
+  @Override
+  public void note(String what) {
+    notes.accept(what);
+  }
+
+  /// The leaders and their terms so far, from the managers' logs.
+  public List<Reign> reigns() throws IOException {
+    var reigns = new ArrayList<Reign>();
+    for (var manager : managers()) {
+      var log = Files.readAllLines(manager.log(), StandardCharsets.ISO_8859_1);
+      reigns.addAll(LeaderTerms.of(manager.name(), log));
+    }
+    return reigns;
+  }
+
+  /// The registry, its image and the nodes' containerds, if the plan had containers.
+  public Optional<Sandbox> sandbox() {
+    return Optional.ofNullable(sandbox);
+  }
+
+  /// Removes the lab with everything that runs in it.
+  @Override
+  public void close() throws IOException {
+    remove(cluster());
+  }
+
+  private static void remove(DevCluster cluster) throws IOException {
+    try {
+      Sandbox.revive(cluster.root().resolve(SANDBOX));
+    } catch (IOException e) {
+      LOG.warn("containers of {} may stay: {}", cluster.root(), e.getMessage());
+    }
+    try {
+      cluster.down();
+    } finally {
+      Sandbox.remove(cluster.root().resolve(SANDBOX));
+    }
+    FileTree.delete(cluster.root());
+  }
+}

@@ -1,3 +1,0 @@
-/// Records what a release stores and offers, and checks without daemons that this build keeps it.
-/// `docs/compatibility.md` states the promises; the records are in `chaos-tests/released/`.
-package dev.skein.chaos.released;

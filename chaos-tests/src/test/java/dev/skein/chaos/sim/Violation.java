@@ -1,8 +1,0 @@
-package dev.skein.chaos.sim;
-
-/// Something happened that must not, or the cluster did not settle in time.
-public final class Violation extends RuntimeException {
-  Violation(String message) {
-    super(message);
-  }
-}

@@ -1,6 +1,0 @@
-/// A whole cluster in one thread: real planners, dispatcher and agents over simulated time,
-/// network, log and processes. One seed decides everything, so any failure can be replayed.
-@NullMarked
-package dev.skein.chaos.sim;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,92 @@
+package dev.skein.system;
+
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.core.importer.Location;
+import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+import java.util.Map;
+import java.util.Set;
+
+/// The dependencies between modules and packages, as ARCHITECTURE.md gives them. Only this module
+/// sees them all.
+@AnalyzeClasses(
+    packages = "dev.skein",
+    importOptions = {
+      ImportOption.DoNotIncludeTests.class,
+      ArchitectureTest.NotTestJar.class,
+      ArchitectureTest.NotGenerated.class
+    })
+class ArchitectureTest {
+  /// What a module may use, by the word after `dev.skein`. The modules that are not listed combine
+  /// the others, and Maven refuses a circle among them.
+  private static final Map<String, Set<String>> USES =
+      Map.of(
+          "model", Set.of(),
+          "template", Set.of(),
+          "metrics", Set.of(),
+          "host", Set.of(),
+          "state", Set.of("metrics"),
+          "overlay", Set.of("host"),
+          "ingress", Set.of("host", "metrics"),
+          "manager", Set.of("state", "metrics", "template"),
+          "api", Set.of("state", "metrics", "host"),
+          "worker", Set.of("overlay", "ingress", "host", "metrics", "template"));
+
+  @ArchTest
+  static void modulesDependInOneDirection(JavaClasses classes) {
+    USES.forEach(
+        (module, allowed) ->
+            noClasses()
+                .that()
+                .resideInAPackage("dev.skein." + module + "..")
+                .should()
+                .dependOnClassesThat(
+                    DescribedPredicate.describe(
+                        "belong to other modules than " + allowed,
+                        type -> isForeign(type.getPackageName(), module, allowed)))
+                .check(classes));
+  }
+
+  @ArchTest
+  static final ArchRule packagesFormNoCircle =
+      slices().matching("dev.skein.(**)").should().beFreeOfCycles();
+
+  @ArchTest
+  static final ArchRule onlyOnePackageKnowsRatis =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage("dev.skein.state.ratis")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("org.apache.ratis..");
+
+  private static boolean isForeign(String name, String module, Set<String> allowed) {
+    var words = name.split("\\.", -1);
+    return name.startsWith("dev.skein.")
+        && !Set.of("proto", "model", "containerd").contains(words[2])
+        && !words[2].equals(module)
+        && !allowed.contains(words[2]);
+  }
+
+  static final class NotGenerated implements ImportOption {
+    @Override
+    public boolean includes(Location location) {
+      return !location.contains("/dev/skein/proto/")
+          && !location.contains("/dev/skein/containerd/");
+    }
+  }
+
+  static final class NotTestJar implements ImportOption {
+
+    @Override
+    public boolean includes(Location location) {
+      return !location.contains("-tests.jar");
+    }
+  }
+}

@@ -1,0 +1,111 @@
+package dev.skein.system.released;
+
+import com.google.gson.JsonElement;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.Json;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/// Asks a manager of a recorded swarm: first the release's daemon, later this build's.
+public final class Answers {
+  /// The route that lists each kind of object.
+  static final Map<String, String> LISTS =
+      Map.of(
+          "cluster", "/swarm",
+          "node", "/nodes",
+          "service", "/services",
+          "task", "/tasks",
+          "network", "/networks",
+          "config", "/configs",
+          "secret", "/secrets",
+          "volume", "/volumes");
+
+  /// Routes whose JSON is not only that of a protobuf message.
+  private static final List<String> REPORTS =
+      List.of("/info", "/version", "/skein/v1/node", "/skein/v1/state", "/system/df");
+
+  private static final Pattern TYPE = Pattern.compile("(?m)^# TYPE (\\w+) (\\w+)$");
+  private static final Pattern SERIES = Pattern.compile("(?m)^(\\w+)\\{(.*)} ");
+  private static final Pattern LABEL = Pattern.compile("(\\w+)=\"[^\"]*\"");
+  private static final Pattern TASK_VARIABLE = Pattern.compile("(SKEIN|DOCKER)_\\w+|PORT");
+
+  private final EngineClient client;
+
+  public Answers(EngineClient client) {
+    this.client = client;
+  }
+
+  /// Every field of every object, like `service/web.Spec.Name = "web"`.
+  public List<String> objects() throws IOException {
+    var entries = new ArrayList<String>();
+    for (var kind : LISTS.keySet()) {
+      for (var object : list(kind)) {
+        JsonEntries.values(kind + "/" + name(kind, object), object).forEach(entries::add);
+      }
+    }
+    return entries;
+  }
+
+  private List<JsonElement> list(String kind) throws IOException {
+    var route = LISTS.getOrDefault(kind, "");
+    return switch (kind) {
+      case "cluster" -> List.of(client.object(route));
+      case "volume" ->
+          client.find(route).map(all -> all.getAsJsonArray("Volumes").asList()).orElse(List.of());
+      default -> client.list(route).asList();
+    };
+  }
+
+  private static String name(String kind, JsonElement object) {
+    return switch (kind) {
+      case "node" -> Json.text(object, "Description.Hostname");
+      case "task" -> Json.text(object, "ServiceName") + "/" + Json.text(object, "ID");
+      case "network", "volume" -> Json.text(object, "Name");
+      default -> Json.text(object, "Spec.Name");
+    };
+  }
+
+  /// The type of every field in the reports, like `/info.Swarm.Nodes: number`.
+  public List<String> reports() throws IOException {
+    var entries = new ArrayList<String>();
+    for (var route : REPORTS) {
+      client.find(route).ifPresent(json -> JsonEntries.types(route, json).forEach(entries::add));
+    }
+    // The warnings and the runtimes depend on the machine.
+    entries.removeIf(
+        entry -> entry.startsWith("/info.Warnings[]") || entry.startsWith("/info.Runtimes."));
+    return entries;
+  }
+
+  /// The type and the labels of every metric.
+  public List<String> metrics() throws IOException {
+    var text = text("/metrics");
+    var entries = new ArrayList<String>();
+    TYPE.matcher(text).results().forEach(type -> entries.add(type.group(1) + ": " + type.group(2)));
+    for (var series : SERIES.matcher(text).results().toList()) {
+      LABEL
+          .matcher(series.group(2))
+          .results()
+          .forEach(label -> entries.add(series.group(1) + "{" + label.group(1) + "}"));
+    }
+    return entries;
+  }
+
+  private String text(String route) throws IOException {
+    try (var body = client.stream(route).body()) {
+      return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  /// The names of Skein's variables in the log of a task of the service `reader`.
+  public static List<String> taskVariables(String log) {
+    return log.lines()
+        .filter(TASK_VARIABLE.asMatchPredicate())
+        .filter(ProgramSurface.INTERNAL_VARIABLE.asMatchPredicate().negate())
+        .toList();
+  }
+}

@@ -1,0 +1,79 @@
+package dev.skein.system.released;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.TaskProcesses;
+import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.state.SnapshotCodec;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.TreeSet;
+
+/// The steps of `system-tests/record-release` that need Java.
+public final class Recorder {
+  private Recorder() {}
+
+  /// `record WORK` notes what the swarm in that directory answers and stores, and kills it. `clean
+  /// WORK` removes what the swarm has left on the machine.
+  public static void main(String[] arguments) throws Exception {
+    var work = Path.of(arguments[1]);
+    var manager = new DevNode("m1", "", work.resolve("m1"));
+    var worker = new DevNode("w1", "", work.resolve("w1"));
+    if (arguments[0].equals("record")) {
+      record(manager, work);
+      kill(worker);
+      return;
+    }
+    for (var node : List.of(manager, worker)) {
+      kill(node);
+      TaskLeftovers.remove(node.data());
+    }
+  }
+
+  private static void record(DevNode manager, Path work) throws Exception {
+    var out = work.resolve("out");
+    var backup = new Release(out).backup();
+    try (var client = manager.client()) {
+      var digest = client.object("/skein/v1/state").get("Digest").getAsString();
+      var answers = new Answers(client);
+      var log = new Cli(manager.host()).ok("service", "logs", "--raw", "reader");
+      write(work.resolve("answered.txt"), answers.objects());
+      write(out.resolve("reports.txt"), answers.reports());
+      write(out.resolve("task-variables.txt"), Answers.taskVariables(log));
+      var hasMetrics = new Release(out).surface("routes.txt").contains("GET /metrics");
+      write(out.resolve("metrics.txt"), hasMetrics ? answers.metrics() : List.of());
+      // A daemon that ends in order might fold its log into a snapshot.
+      kill(manager);
+      // The digest proves that this build has read exactly what the release had in memory.
+      var stored = StoredObjects.ofManager(manager.data());
+      assertThat(SnapshotCodec.digest(stored)).as("the stored state").isEqualTo(digest);
+      if (Files.exists(backup)) {
+        assertThat(SnapshotCodec.digest(StoredObjects.ofBackup(backup)))
+            .as("the backup")
+            .isEqualTo(digest);
+      }
+      write(work.resolve("stored.txt"), StoredObjects.entries(stored));
+    }
+  }
+
+  private static void write(Path file, Collection<String> entries) throws IOException {
+    Files.write(file, new TreeSet<>(entries));
+  }
+
+  /// Ends the daemon and its tasks as a power failure does.
+  private static void kill(DevNode node) throws Exception {
+    Await.soon(
+        node.name() + "'s processes end",
+        () -> {
+          node.signalAll("KILL");
+          assertThat(node.process()).isEmpty();
+          assertThat(TaskProcesses.of(node.data())).isEmpty();
+        });
+  }
+}

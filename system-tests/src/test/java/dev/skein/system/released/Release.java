@@ -1,0 +1,76 @@
+package dev.skein.system.released;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.system.docs.Checkout;
+import dev.skein.testcluster.Command;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+
+/// What `system-tests/record-release` has recorded of one release.
+///
+/// @param directory its folder in `system-tests/released/`
+public record Release(Path directory) {
+  /// The passphrase of the backups.
+  public static final String PASSPHRASE = "the passphrase of a released backup";
+
+  public static List<Release> all() throws IOException {
+    try (var folders = Files.list(Checkout.root().resolve("system-tests/released"))) {
+      return folders.sorted().map(Release::new).toList();
+    }
+  }
+
+  public static List<Release> withBackup() throws IOException {
+    return all().stream().filter(release -> Files.exists(release.backup())).toList();
+  }
+
+  public Path backup() {
+    return directory.resolve("swarm.backup");
+  }
+
+  /// The entries of a surface file.
+  public List<String> surface(String file) throws IOException {
+    return Files.readAllLines(directory.resolve(file));
+  }
+
+  /// The entries of a file in the archive: `answered.txt` or `stored.txt`.
+  public List<String> objects(String file) throws Exception {
+    return tar("--to-stdout", file);
+  }
+
+  /// Unpacks the data root of the node `m1` or `w1` as `data` in a directory.
+  public void unpack(String node, Path parent) throws Exception {
+    var _ = tar("--directory=" + parent, "--strip-components=1", node);
+  }
+
+  private List<String> tar(String... arguments) throws Exception {
+    var line =
+        new ArrayList<>(List.of("tar", "--no-same-owner", "-xzf", directory + "/state.tar.gz"));
+    line.addAll(List.of(arguments));
+    return Command.run(line, Map.of()).ok().lines();
+  }
+
+  /// Fails with every recorded entry that this build does not have. Additions pass.
+  public void requireKept(String what, List<String> recorded, Collection<String> today) {
+    var kept = new HashSet<>(today);
+    var lost = recorded.stream().filter(entry -> !kept.contains(entry)).toList();
+    assertThat(lost)
+        .withFailMessage(
+            "%s of release %s: these entries are gone or have changed (see"
+                + " docs/compatibility.md):\n"
+                + "  %s",
+            what, this, String.join("\n  ", lost))
+        .isEmpty();
+  }
+
+  @Override
+  public String toString() {
+    return String.valueOf(directory.getFileName());
+  }
+}

@@ -1,0 +1,84 @@
+package dev.skein.system.released;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.system.docs.Checkout;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/// The promise about data, as far as it can be checked without a daemon.
+final class ReleasedDataTest {
+  /// The kinds that no `create` command makes.
+  private static final Set<Object> IMPLICIT = Set.of(Kinds.CLUSTER, Kinds.NODE, Kinds.TASK);
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#all")
+  void aSnapshotAndTheLogAfterItGiveEveryStoredField(Release release, @TempDir Path node)
+      throws Exception {
+    release.unpack("m1", node);
+
+    var state = StoredObjects.ofManager(node.resolve("data"));
+
+    requireStored(release, state);
+    try (var files = Files.walk(node)) {
+      var snapshots =
+          files.map(Path::toString).filter(file -> file.matches(".*/snapshot\\.\\d+_\\d+"));
+      assertThat(snapshots.map(file -> Long.valueOf(file.substring(file.lastIndexOf('_') + 1))))
+          .as("the indices of the snapshots")
+          .isNotEmpty()
+          .allMatch(index -> index < state.index());
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#withBackup")
+  void aBackupGivesEveryStoredField(Release release) throws Exception {
+    requireStored(release, StoredObjects.ofBackup(release.backup()));
+  }
+
+  private static void requireStored(Release release, ClusterState state) throws Exception {
+    var recorded = release.objects("stored.txt");
+    var today = StoredObjects.entries(state);
+    release.requireKept("the stored objects", recorded, today);
+    assertThat(today.stream().filter(entry -> entry.matches("\\w+/\\w+ is set")))
+        .as("no removed object is back")
+        .isSubsetOf(recorded);
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#all")
+  void anArchiveHasEveryKindOfObjectOfItsRelease(Release release) throws Exception {
+    var kinds =
+        release.surface("protobuf.txt").stream()
+            .filter(entry -> entry.startsWith("field skein.v1.Object."))
+            .map(entry -> entry.replaceAll(".*Object\\.(\\w+) .*", "$1"))
+            .toList();
+    assertThat(kinds).isNotEmpty();
+    for (var file : Set.of("stored.txt", "answered.txt")) {
+      assertThat(
+              release.objects(file).stream()
+                  .map(entry -> entry.substring(0, entry.indexOf('/')))
+                  .distinct())
+          .as(file)
+          .containsAll(kinds);
+    }
+  }
+
+  @Test
+  void theNextReleaseIsRecordedWithEveryKindOfObject() throws Exception {
+    var script = Files.readString(Checkout.root().resolve("system-tests/record-release"));
+    for (var kind : Kinds.ALL) {
+      assertThat(Answers.LISTS).as("the routes in Answers").containsKey(kind.toString());
+      assertThat(IMPLICIT.contains(kind) || script.contains("skein " + kind + " create "))
+          .withFailMessage("system-tests/record-release creates no %s", kind)
+          .isTrue();
+    }
+  }
+}

@@ -1,0 +1,88 @@
+package dev.skein.system.sim;
+
+import static dev.skein.system.sim.CommitInvariants.require;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/// Updates and drains together never take down more of a service than its budget. Remembers which
+/// running replicas were stopped, until others run in their place.
+final class BudgetInvariant {
+  /// Tolerance for the difference between leaders' clocks.
+  private static final Duration CLOCK_SKEW = Duration.ofSeconds(5);
+
+  private final TreeMap<String, TreeSet<Slot>> down = new TreeMap<>();
+
+  void check(Commit commit, Instant now) {
+    for (var change : commit.changes()) {
+      if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
+          && before != null
+          && after != null
+          && isTakenDown(before, after, commit, now)) {
+        down.computeIfAbsent(after.getServiceId(), id -> new TreeSet<>()).add(Slot.of(after));
+      }
+    }
+    for (var each : down.entrySet()) {
+      each.getValue().removeIf(slot -> !isDown(slot, commit.after()));
+      var service = commit.after().service(each.getKey());
+      if (service != null && service.getSpec().hasMaxUnavailable()) {
+        require(
+            each.getValue().size() <= service.getSpec().getMaxUnavailable(),
+            "service %s had %s taken down at once, more than %d",
+            service.getSpec().getName(),
+            each.getValue(),
+            service.getSpec().getMaxUnavailable());
+      }
+    }
+  }
+
+  private static boolean isTakenDown(Task before, Task after, Commit commit, Instant now) {
+    var service = commit.before().service(after.getServiceId());
+    var node = commit.before().node(before.getNodeId());
+    return service != null
+        && Defaults.isReplicated(service.getSpec())
+        && node != null
+        && after.getDesiredState() == TaskState.TASK_STATE_SHUTDOWN
+        && DisruptionBudget.isAvailable(before, commit.before())
+        && DisruptionBudget.isAvailable(before, commit.after())
+        // To the planner, a task that began to run while it planned was not yet a replica.
+        && Times.instant(before.getRunningSince()).plus(CommitInvariants.RACE).isBefore(now)
+        // Nor was a task on a node that was down then and has come back since.
+        && Times.instant(node.getStatus().getSince()).plus(CommitInvariants.RACE).isBefore(now)
+        && !deadlineIsOver(node, service, now);
+  }
+
+  private static boolean deadlineIsOver(Node node, Service service, Instant now) {
+    if (Requirements.isDrained(node)) {
+      var deadline =
+          Times.instant(node.getDrainStartedAt()).plus(Defaults.drainDeadline(node.getSpec()));
+      return !now.plus(CLOCK_SKEW).isBefore(deadline);
+    }
+    var latest = Math.max(node.getUpdatedAt().getSeconds(), service.getUpdatedAt().getSeconds());
+    return !now.plus(CLOCK_SKEW)
+        .isBefore(Instant.ofEpochSecond(latest).plus(Defaults.DRAIN_DEADLINE));
+  }
+
+  private static boolean isDown(Slot slot, ClusterState state) {
+    var filling = Lineage.of(state, slot).filling();
+    return filling.stream().anyMatch(task -> !TaskStates.isTerminal(task.getStatus().getState()))
+        && filling.stream().noneMatch(task -> DisruptionBudget.isAvailable(task, state));
+  }
+}

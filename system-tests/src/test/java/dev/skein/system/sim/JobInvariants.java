@@ -1,0 +1,124 @@
+package dev.skein.system.sim;
+
+import static dev.skein.system.sim.CommitInvariants.require;
+
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.restart.RestartDecision;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Within one iteration, a job never repeats completed work, and it never runs more tasks at once
+/// than allowed.
+final class JobInvariants {
+  private JobInvariants() {}
+
+  static void check(Commit commit) {
+    for (var change : commit.changes()) {
+      if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
+          && before == null
+          && after != null) {
+        var job = commit.after().service(after.getServiceId());
+        if (job != null && Jobs.isJob(job) && Jobs.goesOn(job, after)) {
+          whatCompletedIsNotRunAgain(after, job, commit.before());
+          noMoreRunThanMay(job, Jobs.iteration(after), commit.after());
+        }
+      }
+    }
+  }
+
+  private static void whatCompletedIsNotRunAgain(Task task, Service job, ClusterState before) {
+    for (var other : Slot.of(task).tasks(before)) {
+      // The planner can't know what completed while it planned.
+      var known =
+          Times.instant(other.getUpdatedAt())
+              .plus(CommitInvariants.RACE)
+              .isBefore(Times.instant(task.getCreatedAt()));
+      require(
+          !(Jobs.isComplete(other)
+              && TaskStates.wantsToRun(other)
+              && Jobs.iteration(other) == Jobs.iteration(task)
+              && known),
+          "task %s runs again what task %s of job %s has completed",
+          task.getId(),
+          other.getId(),
+          job.getSpec().getName());
+    }
+  }
+
+  private static void noMoreRunThanMay(Service job, long iteration, ClusterState state) {
+    if (!job.getSpec().getMode().hasReplicatedJob()) {
+      return;
+    }
+    var active = slots(job, iteration, state, true);
+    require(
+        active.size() <= Defaults.maxConcurrent(job.getSpec()),
+        "job %s has slots %s active at once, more than %d",
+        job.getSpec().getName(),
+        active,
+        Defaults.maxConcurrent(job.getSpec()));
+  }
+
+  /// Checks a job when the planners have nothing left to do: its current run is filled, and no run
+  /// continues that should not.
+  static void runsAsManyAsItMay(Service job, ClusterState state) {
+    for (var task : state.tasksOfService(job.getId())) {
+      require(
+          !TaskStates.wantsToRun(task) || Jobs.goesOn(job, task),
+          "task %s of iteration %d of job %s is desired %s, though that run does not go on",
+          task.getId(),
+          Jobs.iteration(task),
+          job.getSpec().getName(),
+          task.getDesiredState());
+    }
+    if (job.getJobStatus().getWaiting()) {
+      return;
+    }
+    var iteration = Jobs.iteration(job);
+    var filled = slots(job, iteration, state, false);
+    var total = Defaults.totalCompletions(job.getSpec());
+    require(
+        filled.size() == total
+            || (filled.size() < total
+                && slots(job, iteration, state, true).size()
+                    >= Defaults.maxConcurrent(job.getSpec())),
+        "job %s has slots %s, of which %s are active; %d shall complete, %d at once",
+        job.getSpec().getName(),
+        filled,
+        slots(job, iteration, state, true),
+        total,
+        Defaults.maxConcurrent(job.getSpec()));
+  }
+
+  private static Set<Integer> slots(
+      Service job, long iteration, ClusterState state, boolean activeOnly) {
+    var slots = new TreeSet<Integer>();
+    for (var task : state.tasksOfService(job.getId())) {
+      if (TaskStates.wantsToRun(task)
+          && Jobs.iteration(task) == iteration
+          && !(activeOnly && isOver(task, job))) {
+        slots.add(task.getSlot());
+      }
+    }
+    return slots;
+  }
+
+  /// Whether a task has ended for good. One that will be retried keeps its place during its delay.
+  private static boolean isOver(Task task, Service job) {
+    var policy =
+        Defaults.restartPolicy(
+            job.getSpec(), new ServiceRevisions(job).of(task).getTask().getRestartPolicy());
+    return TaskStates.isTerminal(task.getStatus().getState())
+        && RestartDecision.of(task, policy) instanceof RestartDecision.Stay;
+  }
+}

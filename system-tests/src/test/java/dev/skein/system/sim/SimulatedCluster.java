@@ -1,0 +1,408 @@
+package dev.skein.system.sim;
+
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.SpecLimits;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Features;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeSpec;
+import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.Resources;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// A cluster and everything that happens to it, decided by one seed: user actions, leader changes,
+/// machines and agents that die and return, partitions, failing processes. Faults happen for a
+/// while. Then they stop, and the cluster must settle as its users want it.
+///
+/// [#run] throws a [Violation] if something happens that must not. Used by one thread; each run
+/// needs a new object.
+public final class SimulatedCluster {
+  /// How long faults happen.
+  static final Duration CHAOS = Duration.ofSeconds(90);
+
+  /// Time limit for the cluster to settle afterwards. Longer than any remaining delay: a restart's,
+  /// an update's monitor and progress deadline, and the wait for a task that does not stop.
+  static final Duration CONVERGENCE_MAX = Duration.ofMinutes(25);
+
+  /// Not a whole second, so that repairs don't lose every race with a schedule.
+  private static final Duration REPAIR_PAUSE = Duration.ofMillis(9_700);
+
+  private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
+
+  private final Function<IdSource, List<Planner>> planners;
+  private final Chance chance;
+  private final IdSource ids;
+  private final boolean hasNetworks;
+  private final SimulatedTime time = new SimulatedTime(START);
+  private final SimulatedLog log;
+  private final SimulatedUser user;
+  private final SimulatedLoad load = new SimulatedLoad(this);
+  private final Admission admission =
+      new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
+  private final MoveInvariant moves = new MoveInvariant();
+  private final Convergence convergence = new Convergence(this);
+  private final UpdateInvariant updates = new UpdateInvariant();
+  private final BudgetInvariant budgets = new BudgetInvariant();
+  private final VolumeInvariant volumes = new VolumeInvariant();
+  private final boolean hasVolumes;
+  private final IdleInvariants whenIdle = new IdleInvariants();
+  private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
+  private @Nullable Consumer<String> trace;
+  private @Nullable SimulatedManager leader;
+  private boolean calm;
+  private long sessions;
+  private int nodes;
+  private long commits;
+
+  /// A cluster with the real planners.
+  public SimulatedCluster(long seed) {
+    this(seed, Planners::create);
+  }
+
+  /// A cluster with other planners, to test that their bugs are noticed.
+  public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
+    hasVolumes = seed / 100 % 10 == 1;
+    var random = new SplittableRandom(seed);
+    this.planners = planners;
+    this.hasNetworks = SimulatedNetworks.areIn(seed);
+    this.chance = new Chance(random.split());
+    this.ids = new IdSource(random.split());
+    this.log = new SimulatedLog(time, chance);
+    this.user = new SimulatedUser(this, chance, ids);
+    log.read(this::committed);
+  }
+
+  /// Reports every change of the state, one line each.
+  public void trace(Consumer<String> lines) {
+    this.trace = lines;
+  }
+
+  /// Runs the simulation.
+  ///
+  /// @return number of commits
+  /// @throws Violation if something happens that must not
+  public long run() {
+    elect();
+    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(Features.PROGRAM);
+    var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
+    orchestration.setTaskHistoryRetentionLimit(chance.below(6));
+    propose(ChangeSets.create(founded.build()));
+    var initial = chance.between(3, 5);
+    for (var node = 0; node < initial; node++) {
+      join();
+    }
+    passUntil(START.plusSeconds(2));
+    time.after(chance.millis(10, 500), this::userActs);
+    time.after(chance.millis(500, 5_000), this::somethingBreaks);
+    passUntil(START.plus(CHAOS));
+    calmDown();
+    awaitConvergence();
+    return commits;
+  }
+
+  private void passUntil(Instant end) {
+    var running = true;
+    while (running) {
+      running = time.step(end);
+    }
+  }
+
+  private void calmDown() {
+    calm = true;
+    if (leader == null) {
+      elect();
+    }
+    workers.values().forEach(SimulatedWorker::start);
+    for (var worker : workers.values()) {
+      worker.cutOff(false);
+      worker.stall(false);
+      worker.fillDisk(false);
+      worker.slowRegistry(false);
+    }
+    user.repair();
+  }
+
+  private void awaitConvergence() {
+    var end = time.now().plus(CONVERGENCE_MAX);
+    passUntil(time.now().plusSeconds(20));
+    while (true) {
+      var reason = convergence.whyNot();
+      if (reason == null) {
+        return;
+      }
+      if (!time.now().isBefore(end)) {
+        throw new Violation("no convergence within " + CONVERGENCE_MAX + ": " + reason);
+      }
+      user.repair();
+      user.resumePaused();
+      passUntil(time.now().plus(REPAIR_PAUSE));
+    }
+  }
+
+  // ---- Faults and user actions
+
+  private void userActs() {
+    if (!calm) {
+      if (hasNetworks) {
+        SimulatedNetworks.act(this, chance, ids);
+      }
+      user.act();
+      time.after(chance.millis(50, 4_000), this::userActs);
+    }
+  }
+
+  private void somethingBreaks() {
+    if (calm) {
+      return;
+    }
+    switch (chance.below(12)) {
+      case 0, 1 -> changeLeader();
+      case 2 -> powerFailure(someWorker());
+      case 3 -> agentCrash(someWorker());
+      case 4 -> partition(someWorker());
+      case 5 -> stall(someWorker());
+      case 6 -> fillDisk(someWorker());
+      case 7 -> slowRegistry(someWorker());
+      default -> processFailure(someWorker());
+    }
+    time.after(chance.millis(200, 6_000), this::somethingBreaks);
+  }
+
+  private SimulatedWorker someWorker() {
+    return chance.of(List.copyOf(workers.values()));
+  }
+
+  private void changeLeader() {
+    var old = leader;
+    if (old != null) {
+      old.die();
+      leader = null;
+      time.after(
+          chance.millis(50, 2_000),
+          () -> {
+            if (leader == null) {
+              elect();
+            }
+          });
+    }
+  }
+
+  private void elect() {
+    log.elect();
+    leader =
+        new SimulatedManager(
+            time,
+            log,
+            planners.apply(ids),
+            ids,
+            chance.millis(-1_000, 1_000),
+            admission,
+            this::idle);
+  }
+
+  private void powerFailure(SimulatedWorker worker) {
+    worker.powerOff();
+    time.after(chance.millis(500, 20_000), worker::start);
+  }
+
+  private void agentCrash(SimulatedWorker worker) {
+    worker.killAgent();
+    time.after(chance.millis(100, 8_000), worker::start);
+  }
+
+  private void partition(SimulatedWorker worker) {
+    worker.cutOff(true);
+    time.after(chance.millis(100, 15_000), () -> worker.cutOff(false));
+  }
+
+  private void stall(SimulatedWorker worker) {
+    worker.stall(true);
+    time.after(chance.millis(100, 6_000), () -> worker.stall(false));
+  }
+
+  private void fillDisk(SimulatedWorker worker) {
+    worker.fillDisk(true);
+    time.after(chance.millis(5_000, 40_000), () -> worker.fillDisk(false));
+  }
+
+  private void slowRegistry(SimulatedWorker worker) {
+    worker.slowRegistry(true);
+    time.after(chance.millis(5_000, 40_000), () -> worker.slowRegistry(false));
+  }
+
+  private void processFailure(SimulatedWorker worker) {
+    var running = worker.running();
+    if (!running.isEmpty()) {
+      worker.failProcess(chance.of(List.copyOf(running)), chance.in(4) ? 0 : 1);
+    }
+  }
+
+  // ---- For users and workers
+
+  Instant now() {
+    return time.now();
+  }
+
+  ClusterState state() {
+    return log.state();
+  }
+
+  NavigableMap<String, SimulatedWorker> workers() {
+    return workers;
+  }
+
+  SimulatedWorker worker(String id) {
+    var worker = workers.get(id);
+    if (worker == null) {
+      throw new IllegalStateException("no worker " + id);
+    }
+    return worker;
+  }
+
+  @Nullable SimulatedManager leader() {
+    return leader;
+  }
+
+  /// The clients' load on the services.
+  SimulatedLoad load() {
+    return load;
+  }
+
+  /// Proposes a user's request if the control API's admission accepts it.
+  void propose(Mutation mutation) {
+    var to = leader;
+    if (to != null) {
+      try {
+        var admitted = admission.admit(state(), mutation);
+        to.propose(ChangeSets.of(to.clock(), admitted.changes()), outcome -> {});
+      } catch (Rejection refused) {
+        // A user whose request is rejected does something else.
+      }
+    }
+  }
+
+  SimulatedSession open(SimulatedWorker worker, SimulatedManager manager) {
+    return new SimulatedSession(++sessions, worker, manager, time, chance);
+  }
+
+  /// Proposes a change like the leader's API. Does nothing without a leader.
+  void propose(Change change) {
+    var to = leader;
+    if (to != null) {
+      to.propose(ChangeSets.of(to.clock(), change), outcome -> {});
+    }
+  }
+
+  /// Adds a new machine.
+  void join() {
+    nodes++;
+    var id = "node-" + (nodes - 1);
+    var address = "10.0.%d.%d".formatted(nodes / 256, nodes % 256);
+    var description =
+        NodeDescription.newBuilder()
+            .setHostname(id)
+            .setPlatform(Platform.newBuilder().setOs("linux").setArchitecture("x86_64"))
+            .setResources(
+                Resources.newBuilder()
+                    .setNanoCpus(4_000_000_000L)
+                    .setMemoryBytes(4_000_000_000L)
+                    .addAllGenericResources(SimulatedDemands.gpus()))
+            .addCapabilities(Capability.newBuilder().setName("process").setAvailable(true))
+            .addCapabilities(
+                Capability.newBuilder()
+                    .setName(Networks.OVERLAY_CAPABILITY)
+                    .setAvailable(hasNetworks))
+            .setFeatureLevel(Features.PROGRAM)
+            .build();
+    propose(
+        ChangeSets.create(
+            Node.newBuilder()
+                .setId(id)
+                .setRole(NodeRole.NODE_ROLE_WORKER)
+                .setSpec(
+                    NodeSpec.newBuilder()
+                        .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+                        .putLabels("zone", chance.in(2) ? "east" : "west"))
+                .build()));
+    var worker = new SimulatedWorker(id, address, description, this, time, chance);
+    workers.put(id, worker);
+    time.after(Duration.ofMillis(20), worker::start);
+  }
+
+  // ---- Checks
+
+  private void committed(Commit commit) {
+    commits++;
+    if (trace != null) {
+      Trace.lines(commit, time.now()).forEach(trace);
+    }
+    CommitInvariants.check(commit);
+    HealthInvariants.check(commit, (node, task) -> worker(node).wasHealthy(task));
+    updates.check(commit, time.now());
+    budgets.check(commit, time.now());
+    StopInvariant.check(commit, time.now());
+    volumes.check(commit, time.now());
+    JobInvariants.check(commit);
+    if (hasNetworks) {
+      SimulatedNetworks.check(commit.after());
+    }
+    ScheduleInvariants.check(commit, time.now());
+    commit.changes().forEach(this::leaveIfRemoved);
+    moves.check(commit, time.now());
+    whenIdle.committed(commit);
+  }
+
+  /// Makes the machine of a removed node stop its tasks, even if the node was ephemeral.
+  private void leaveIfRemoved(ObjectChange<?> change) {
+    if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
+        && after == null) {
+      worker(change.id()).leave();
+    }
+  }
+
+  private void idle() {
+    var present = leader;
+    if (present == null) {
+      return;
+    }
+    whenIdle.check(log.state());
+    if (chance.in(4)) {
+      IdleInvariants.checkAgainstFreshLook(
+          log.state(),
+          present.control(),
+          planners.apply(new IdSource(new SplittableRandom(1))),
+          present.clock());
+    }
+  }
+
+  /// Whether services may have volumes: in the seeds 100 to 199 of each thousand. Their replicas
+  /// never move, which would hide defects of drains and rebalancing in the other seeds.
+  boolean hasVolumes() {
+    return hasVolumes;
+  }
+}

@@ -1,0 +1,76 @@
+package dev.skein.system.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.claim.ClaimPlanner;
+import dev.skein.manager.plan.loop.Planners;
+import dev.skein.state.IdSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+class SimulatedClusterTest {
+  /// `./system-tests/simulate` runs more.
+  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 300);
+
+  /// Every known bug must show in one of the seeds up to this one.
+  private static final int SEEDS_PER_MUTATION_MAX = 60;
+
+  @Test
+  void allInvariantsHoldWhateverHappensAndEveryClusterComesToRest() throws Exception {
+    var failures = Simulate.failures(0, SEEDS);
+    assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
+  }
+
+  @Test
+  void aSeedReplaysEveryCommitExactly() {
+    assertThat(commits(5)).hasSizeGreaterThan(100).isEqualTo(commits(5));
+  }
+
+  private static List<String> commits(long seed) {
+    var lines = new ArrayList<String>();
+    var cluster = new SimulatedCluster(seed);
+    cluster.trace(lines::add);
+    cluster.run();
+    return lines;
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @EnumSource
+  void aKnownBugIsNoticed(Mutation mutation) {
+    assertThat(firstNoticed(mutation))
+        .as("the first seed that shows " + mutation)
+        .isBetween(0, SEEDS_PER_MUTATION_MAX);
+  }
+
+  @Test
+  void aLeaderThatForgetsWhereVolumesAreIsNoticed() {
+    Function<IdSource, List<Planner>> forgetful =
+        ids ->
+            Planners.create(ids).stream().filter(each -> !(each instanceof ClaimPlanner)).toList();
+    assertThatThrownBy(
+            () ->
+                LongStream.range(100, 200)
+                    .forEach(seed -> new SimulatedCluster(seed, forgetful).run()))
+        .hasMessageContaining("but its volume is on");
+  }
+
+  private static int firstNoticed(Mutation mutation) {
+    for (var seed = 0; seed <= SEEDS_PER_MUTATION_MAX; seed++) {
+      try {
+        new SimulatedCluster(seed, mutation::planners).run();
+      } catch (Violation noticed) {
+        return seed;
+      }
+    }
+    return -1;
+  }
+}

@@ -1,0 +1,97 @@
+package dev.skein.system.sim;
+
+import dev.skein.manager.admission.Mutation.CreateObject;
+import dev.skein.manager.admission.Mutation.RemoveObject;
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.NetworkAttachment;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.Claims;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.List;
+
+/// A user who creates and removes networks and moves services between them, and the invariant of
+/// their addresses. One network is so small that it is often full.
+final class SimulatedNetworks {
+  private static final List<String> NAMES = List.of("small", "front", "back");
+
+  private SimulatedNetworks() {}
+
+  /// Whether a seed's cluster has networks: every ninth from 102 on. Tasks that wait for addresses
+  /// would hide the known bugs that the first seeds must show.
+  static boolean areIn(long seed) {
+    return seed > 100 && seed % 9 == 3;
+  }
+
+  /// Creates or removes a network, if admission allows it.
+  static void act(SimulatedCluster cluster, Chance chance, IdSource ids) {
+    var name = chance.of(NAMES);
+    if (chance.in(3)) {
+      cluster.propose(
+          new RemoveObject(
+              RemoveObjectRequest.newBuilder()
+                  .setKind(ObjectKind.OBJECT_KIND_NETWORK)
+                  .setRef(name)
+                  .build()));
+      return;
+    }
+    var request = CreateObjectRequest.newBuilder();
+    var spec = request.getObjectBuilder().getNetworkBuilder().getSpecBuilder().setName(name);
+    if (name.equals("small")) {
+      spec.getIpamBuilder().addConfigBuilder().setSubnet("192.168.0.0/29");
+    }
+    cluster.propose(new CreateObject(request.build(), ids.next()));
+  }
+
+  /// Puts a spec into some of the networks that exist.
+  static void choose(TaskSpec.Builder spec, ClusterState state, Chance chance) {
+    spec.clearNetworks();
+    for (var network : state.objects(Kinds.NETWORK).values()) {
+      if (!network.getPendingDelete() && chance.in(2)) {
+        spec.addNetworksBuilder().setTarget(network.getId());
+      }
+    }
+  }
+
+  /// Every task past NEW has the addresses that its spec asks for, in networks that exist. No
+  /// address is given twice, and the state holds none that nothing uses.
+  static void check(ClusterState state) {
+    var used = new ArrayList<String>();
+    for (var service : state.services().values()) {
+      service
+          .getEndpoint()
+          .getVirtualIpsList()
+          .forEach(ip -> used.add(Claims.in(ip.getNetworkId(), ip.getAddr())));
+      for (var task : state.tasksOfService(service.getId())) {
+        var status = task.getStatus().getState();
+        if (status == TaskState.TASK_STATE_NEW || TaskStates.isTerminal(status)) {
+          continue;
+        }
+        var joined =
+            task.getAttachmentsList().stream().map(NetworkAttachment::getNetworkId).toList();
+        if (!joined.equals(Endpoints.overlays(service, task.getSpecVersion()))) {
+          throw new Violation(
+              "task %s is %s in the networks %s".formatted(task.getId(), status, joined));
+        }
+        task.getAttachmentsList()
+            .forEach(each -> used.add(Claims.in(each.getNetworkId(), each.getAddresses(0))));
+      }
+    }
+    used.sort(null);
+    var networks = state.objects(Kinds.NETWORK).keys();
+    var held =
+        state.claims().keys().stream()
+            .filter(claim -> networks.stream().anyMatch(claim::startsWith))
+            .toList();
+    if (!used.equals(held)) {
+      throw new Violation("the addresses %s are used, the networks hold %s".formatted(used, held));
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package dev.skein.system.sim;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.schedule.ServiceRevisions;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.time.Instant;
+
+/// A replica that runs its service's current spec, or the one restored by a rollback, is stopped
+/// only to leave its node, or after another replica of the same revision has taken over.
+final class StopInvariant {
+  private StopInvariant() {}
+
+  static void check(Commit commit, Instant now) {
+    for (var change : commit.changes()) {
+      if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
+          && before != null
+          && after != null
+          && after.getDesiredState() == TaskState.TASK_STATE_SHUTDOWN
+          && isReplica(before, commit.before())
+          && isReplica(before, commit.after())
+          && !changedWhileItWasPlanned(before, commit.before(), now)) {
+        var service = commit.before().service(before.getServiceId());
+        if (service != null && !Jobs.isJob(service) && isWanted(before, service, commit.before())) {
+          throw new Violation(
+              "task %s was stopped though it ran what service %s asks for"
+                  .formatted(before.getId(), service.getSpec().getName()));
+        }
+      }
+    }
+  }
+
+  private static boolean isReplica(Task task, ClusterState state) {
+    return DisruptionBudget.isAvailable(task, state);
+  }
+
+  private static boolean isWanted(Task task, Service service, ClusterState state) {
+    var revisions = new ServiceRevisions(service);
+    return isAsAskedFor(task, revisions, state) && !isMoved(task, state);
+  }
+
+  private static boolean isAsAskedFor(Task task, ServiceRevisions service, ClusterState state) {
+    var node = state.node(task.getNodeId());
+    return node != null && service.isUpToDate(task, node) && !service.evicts(task, node);
+  }
+
+  private static boolean isMoved(Task task, ClusterState state) {
+    for (var other : Slot.of(task).tasks(state)) {
+      if (!other.getId().equals(task.getId())
+          && other.getSpecVersion() == task.getSpecVersion()
+          && isReplica(other, state)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean changedWhileItWasPlanned(Task task, ClusterState state, Instant now) {
+    var service = state.service(task.getServiceId());
+    var node = state.node(task.getNodeId());
+    return service == null
+        || node == null
+        || isLate(Times.instant(service.getUpdatedAt()), now)
+        || isLate(Times.instant(node.getUpdatedAt()), now)
+        || isLate(Times.instant(task.getRunningSince()), now);
+  }
+
+  private static boolean isLate(Instant changed, Instant now) {
+    return changed.plus(CommitInvariants.RACE).isAfter(now);
+  }
+}

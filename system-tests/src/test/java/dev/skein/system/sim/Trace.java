@@ -1,0 +1,73 @@
+package dev.skein.system.sim;
+
+import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.Commit;
+import dev.skein.state.ObjectChange;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Describes the changes of commits, one line each, for replaying a failure.
+final class Trace {
+  private static final int ID_LENGTH = 6;
+
+  private Trace() {}
+
+  static List<String> lines(Commit commit, Instant now) {
+    var lines = new ArrayList<String>();
+    for (var change : commit.changes()) {
+      lines.add("%s %5d %s".formatted(now, commit.index(), text(change)));
+    }
+    return lines;
+  }
+
+  private static String text(ObjectChange<?> change) {
+    var what = change.isCreate() ? "new" : change.isRemove() ? "gone" : "";
+    return switch (change.object()) {
+      case Task task -> task(task, what);
+      case Service service -> service(service, what);
+      case Node node -> node(node, what);
+      default -> change.kind() + " " + what;
+    };
+  }
+
+  private static String task(Task task, String what) {
+    return "task %s of %s.%d v%d on '%s' %s desired %s restarts %d %s %s"
+        .formatted(
+            brief(task.getId()),
+            brief(task.getServiceId()),
+            task.getSlot(),
+            task.getSpecVersion(),
+            task.getNodeId(),
+            task.getStatus().getState(),
+            task.getDesiredState(),
+            task.getRestarts(),
+            what,
+            task.getStatus().getErr());
+  }
+
+  private static String service(Service service, String what) {
+    return "service %s %s v%d replicas %d %s %s%s"
+        .formatted(
+            brief(service.getId()),
+            service.getSpec().getName(),
+            service.getSpecVersion(),
+            Defaults.replicas(service.getSpec()),
+            service.getUpdateStatus().getState(),
+            service.getPendingDelete() ? "being removed " : "",
+            what);
+  }
+
+  private static String node(Node node, String what) {
+    return "node %s %s %s %s"
+        .formatted(
+            node.getId(), node.getStatus().getState(), node.getSpec().getAvailability(), what);
+  }
+
+  private static String brief(String id) {
+    return id.substring(0, Math.min(ID_LENGTH, id.length()));
+  }
+}

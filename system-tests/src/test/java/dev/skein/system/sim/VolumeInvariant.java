@@ -1,0 +1,63 @@
+package dev.skein.system.sim;
+
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+
+/// A replica with a volume gets no other node while the node with its data is a member. Keeps its
+/// own record of where the data is, and never reads the managers' claims.
+final class VolumeInvariant {
+  private record Data(Task writer, Instant since) {}
+
+  private final Map<Slot, Data> held = new HashMap<>();
+
+  void check(Commit commit, Instant now) {
+    for (var change : commit.changes()) {
+      if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
+          && after != null
+          && isTied(after, commit.after())) {
+        check(before == null ? Task.getDefaultInstance() : before, after, commit.after(), now);
+      }
+    }
+  }
+
+  private void check(Task before, Task task, ClusterState state, Instant now) {
+    var slot = Slot.of(task).place();
+    var data = held.get(slot);
+    if (data != null
+        && data.since.plus(CommitInvariants.RACE).isAfter(now)
+        && isReplaced(data.writer, state)) {
+      // The replacement was planned before the leader could know of the start.
+      held.remove(slot);
+    } else if (data != null && before.getNodeId().isEmpty() && !task.getNodeId().isEmpty()) {
+      var home = data.writer.getNodeId();
+      if (!task.getNodeId().equals(home) && state.node(home) != null) {
+        throw new Violation(
+            "%s went to %s, but its volume is on %s".formatted(slot, task.getNodeId(), home));
+      }
+    } else if (!before.getStatus().hasContainerStatus() && task.getStatus().hasContainerStatus()) {
+      held.compute(slot, (_, _) -> isReplaced(task, state) ? null : new Data(task, now));
+    }
+  }
+
+  private static boolean isReplaced(Task task, ClusterState state) {
+    var wanted = Lineage.of(state, Slot.of(task)).filling();
+    return wanted.isEmpty() || !wanted.getLast().getId().equals(task.getId());
+  }
+
+  /// Constraints may release a replica, and the runs of a job may overlap.
+  private static boolean isTied(Task task, ClusterState state) {
+    var service = state.service(task.getServiceId());
+    return service != null
+        && service.getSpec().getMode().hasReplicated()
+        && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() > 0
+        && service.getSpec().getTaskTemplate().getPlacement().getConstraintsCount() == 0;
+  }
+}

@@ -1,0 +1,254 @@
+package dev.skein.system.story;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.system.client.Docker;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
+import dev.skein.testcluster.Command;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.Script;
+import dev.skein.testcluster.TestCluster;
+import dev.skein.testcluster.TestNode;
+import dev.skein.worker.sandbox.PrivateRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/// A private image on its way from a locked registry to a worker, and off it again.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class ImageStoryTest {
+  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1).withContainers();
+  private static final Duration SOON = Duration.ofMinutes(2);
+
+  @TempDir static Path home;
+  private static PrivateRegistry registry;
+  private static String image;
+  private static Cli manager;
+  private static Cli worker;
+
+  @BeforeAll
+  static void push() throws Exception {
+    // The sandbox ends it.
+    registry = new PrivateRegistry(CLUSTER.sandbox().directory().resolve("locked"), true);
+    image = push("first");
+    manager = new Cli(CLUSTER.node("m1").host(), home.toString());
+    worker = CLUSTER.node("w1").cli();
+  }
+
+  private static String push(String version) throws IOException {
+    return registry.push(
+        "team/app",
+        "1",
+        Map.of(
+            "Cmd",
+            List.of("sleep", "1000"),
+            "StopSignal",
+            "SIGKILL",
+            "Labels",
+            Map.of("version", version)),
+        List.of(CLUSTER.sandbox().layer()));
+  }
+
+  private static String pinned() {
+    return manager.ok(
+        "service", "inspect", "-f", "{{.Spec.TaskTemplate.ContainerSpec.Image}}", "app");
+  }
+
+  private static String tasks(String format) {
+    return manager.ok("service", "ps", "--no-trunc", "--format", format, "app");
+  }
+
+  private static void awaitRunning(int count) throws Exception {
+    Await.until(
+        count + " tasks run",
+        SOON,
+        () ->
+            assertThat(
+                    tasks("{{.Image}} {{.CurrentState}}")
+                        .lines()
+                        .filter(line -> line.startsWith(pinned() + " Running")))
+                .hasSize(count));
+  }
+
+  @Test
+  @Order(1)
+  void aServiceWithoutALoginSaysWhatItLacks() throws Exception {
+    var created =
+        manager
+            .run(
+                "service",
+                "create",
+                "-d",
+                "--name=app",
+                "--constraint=node.role==worker",
+                "--restart-delay=1s",
+                "--update-parallelism=0",
+                image)
+            .ok();
+    assertThat(created.err()).contains("could not be looked up");
+    Await.until(
+        "the pull fails",
+        SOON,
+        () -> assertThat(tasks("{{.Error}}")).contains("--with-registry-auth"));
+  }
+
+  @Test
+  @Order(2)
+  void theLoginReachesTheWorkerAndIsLeftNowhere() throws Exception {
+    assertThat(manager.fails("login", "-u", "skein", "-p", "wrong", registry.host()))
+        .contains("refuses the login");
+    manager.ok("login", "-u", "skein", "-p", PrivateRegistry.PASSWORD, registry.host());
+    assertThat(Files.getPosixFilePermissions(home.resolve(".docker/config.json")))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    manager.ok("service", "update", "-d", "--with-registry-auth", "--resolve-image=always", "app");
+    awaitRunning(1);
+    assertThat(pinned()).startsWith(image + "@sha256:");
+    assertThat(manager.ok("service", "inspect", "app"))
+        .doesNotContain(PrivateRegistry.PASSWORD, PrivateRegistry.login());
+    assertThat(holds(CLUSTER.node("w1"), "team/app")).isTrue();
+    for (var node : CLUSTER.nodes()) {
+      assertThat(holds(node, PrivateRegistry.PASSWORD) || holds(node, PrivateRegistry.login()))
+          .as(node.name())
+          .isFalse();
+    }
+  }
+
+  private static boolean holds(TestNode node, String text) {
+    return SystemCommand.succeeds("grep", "-rqsF", text, node.directory().toString());
+  }
+
+  @Test
+  @Order(3)
+  void aPinnedServiceIgnoresItsTagAndTheRegistry() throws Exception {
+    var first = pinned();
+    push("second");
+    var calls = registry.log().lines().filter(line -> line.contains("\"skein\"")).count();
+    manager.ok(
+        "service",
+        "update",
+        "-d",
+        "--replicas=2",
+        "--resolve-image=changed",
+        "--image",
+        image,
+        "app");
+    awaitRunning(2);
+    assertThat(pinned()).isEqualTo(first);
+    assertThat(registry.log().lines().filter(line -> line.contains("\"skein\"")).count())
+        .isPositive()
+        .isEqualTo(calls);
+  }
+
+  @Test
+  @Order(4)
+  void dockersClientSharesTheLoginAndPinsToo() throws Exception {
+    var first = pinned();
+    docker("m1", "service", "update", "-d", "--with-registry-auth", "--image", image, "app");
+    assertThat(pinned()).startsWith(image + "@sha256:").isNotEqualTo(first);
+    awaitRunning(2);
+    assertThat(docker("m1", "pull", image)).contains("Downloaded newer image");
+    assertThat(docker("m1", "image", "inspect", "-f", "{{.Config.Labels.version}}", image))
+        .isEqualTo("second");
+    assertThat(docker("w1", "images", "--format", "{{.Tag}}").lines())
+        .containsExactlyInAnyOrder("1", "<none>");
+  }
+
+  private static String docker(String node, String... words) throws Exception {
+    var command = new ArrayList<>(List.of("--config", home.resolve(".docker").toString()));
+    command.addAll(List.of(words));
+    return new Docker(CLUSTER.node(node)).ok(command.toArray(String[]::new));
+  }
+
+  @Test
+  @Order(5)
+  void imagesStayWhileAServiceNamesThem() throws Exception {
+    assertThat(worker.fails("image", "rm", "-f", image)).contains("a container uses it");
+    assertThat(manager.fails("image", "rm", image)).contains("a service names it");
+    assertThat(manager.ok("image", "rm", "-f", image)).contains("Deleted: sha256:");
+    assertThat(worker.fails("image", "pull", CLUSTER.image() + "0")).contains("has no");
+    worker.ok("image", "pull", CLUSTER.image());
+    assertThat(worker.ok("image", "pull", CLUSTER.image())).contains("up to date");
+    assertThat(worker.ok("image", "prune", "-f")).doesNotContain("Deleted");
+    // The first version stays for a rollback.
+    assertThat(worker.ok("image", "prune", "-af"))
+        .contains("Untagged: " + CLUSTER.image())
+        .containsOnlyOnce("Deleted");
+    assertThat(worker.ok("image", "ls", "--filter", "label=version=first", "--format", "{{.Tag}}"))
+        .isEqualTo("<none>");
+
+    manager.ok("service", "rm", "app");
+    Await.until(
+        "all images can go",
+        SOON,
+        () -> {
+          worker.ok("image", "prune", "-af");
+          assertThat(worker.ok("image", "ls", "-q")).isEmpty();
+        });
+  }
+
+  @Test
+  @Order(6)
+  void aLogoutEndsTheUsersPulls() {
+    manager.ok("image", "pull", image);
+    manager.ok("logout", registry.host());
+    assertThat(manager.fails("image", "pull", image)).contains("skein login");
+  }
+
+  /// Only the shipped jars show this: their build removes a provider that other tests have.
+  @Test
+  @Order(7)
+  void keysInTheirTraditionalFormsServeTheApiTheClientAndRegistries() throws Exception {
+    var node = CLUSTER.node("w1");
+    var keys = Files.createDirectory(home.resolve("keys"));
+    var script =
+        """
+        cd "$0"
+        openssl genrsa -traditional -out rsa.key
+        openssl ecparam -genkey -name prime256v1 -out ec.key
+        for kind in rsa ec; do
+          openssl req -x509 -key $kind.key -subj /CN=$kind -addext subjectAltName=IP:$1 -out $kind.crt
+        done
+        """;
+    Command.run(List.of("sh", "-ec", script, keys.toString(), node.address()), Map.of()).ok();
+    var listen = node.address() + ":2376";
+    node.useOptions(
+        "--api-listen=" + listen,
+        "--api-tlscacert=" + keys.resolve("ec.crt"),
+        "--api-tlscert=" + keys.resolve("rsa.crt"),
+        "--api-tlskey=" + keys.resolve("rsa.key"));
+    node.terminate();
+    node.start();
+    CLUSTER.awaitReady(2, 1);
+    Files.writeString(
+        Files.createDirectories(CLUSTER.sandbox().directory().resolve("certs.d/_default"))
+            .resolve("hosts.toml"),
+        "client = [['%1$s/ec.crt', '%1$s/ec.key']]".formatted(keys));
+
+    var pull =
+        Script.run(
+            Launcher.script(),
+            Map.of(),
+            "--host=tcp://" + listen,
+            "--tlscacert=" + keys.resolve("rsa.crt"),
+            "--tlscert=" + keys.resolve("ec.crt"),
+            "--tlskey=" + keys.resolve("ec.key"),
+            "image",
+            "pull",
+            CLUSTER.image());
+    assertThat(pull.ok().text()).contains("Downloaded newer image");
+  }
+}

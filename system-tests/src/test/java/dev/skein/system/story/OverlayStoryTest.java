@@ -1,0 +1,194 @@
+package dev.skein.system.story;
+
+import static dev.skein.testcluster.Cli.words;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.gson.JsonParser;
+import dev.skein.chaos.fault.Catalogue;
+import dev.skein.chaos.fault.Site;
+import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.TestLab;
+import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.net.Namespace;
+import dev.skein.overlay.wiring.Underlay;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.NeedsRoot;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+
+/// A process calls containers by their service's name, without a pause, on two nodes with networks
+/// of their own. Needs root.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@NeedsRoot
+class OverlayStoryTest {
+
+  private static final Duration SOON = Duration.ofMinutes(2);
+
+  /// Answers with its host name. After the signal it finishes the calls that it has.
+  private static final String WEB = "httpd -h /etc; trap 'sleep 2; exit' TERM; sleep 100000 & wait";
+
+  private static final String CALLER =
+      "while :; do busybox wget -qO- http://web/hostname || echo FAILED; sleep 0.02; done >>\"$0\""
+          + " 2>&1";
+
+  @TempDir static Path directory;
+  private static TestLab lab;
+  private static Cli manager;
+  private static Path answers;
+
+  @BeforeAll
+  static void start() throws Exception {
+    var patient =
+        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 20000000000}}").getAsJsonObject();
+    lab =
+        TestLab.create(
+            Launcher.script(), TestLab.Plan.of(1, 1).withContainers().withSwarm(patient));
+    manager = new Cli("unix://" + lab.node("m1").socket());
+    answers = Files.createFile(directory.resolve("answers"));
+    manager.ok(words("network create -d overlay shop"));
+    manager.ok(
+        words(
+            "service create -d --name web --network shop --replicas 3 -p 8080:80 --update-monitor"
+                + " 1ms --health-http /hostname --health-interval 500ms --health-start-period 2m ?"
+                + " sh -c ?",
+            lab.sandbox().orElseThrow().image(),
+            WEB));
+    lab.await(Condition.converged("web"), SOON);
+    manager.ok(
+        words(
+            "service create -d --name caller --network shop --constraint node.role==manager"
+                + " --health-cmd ? --health-interval 1s --process -- sh -c ? ?",
+            "getent hosts web",
+            CALLER,
+            answers.toString()));
+    lab.await(Condition.converged("caller"), SOON);
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    Path own;
+    try (var _ = lab) {
+      own = namespacesOf("m1");
+    }
+    assertThat(own).doesNotExist();
+  }
+
+  private static Path namespacesOf(String node) {
+    return Underlay.NODES.resolve(
+        manager.ok("node", "inspect", "--format", "{{.ID}}", node).strip());
+  }
+
+  /// Waits for new answers of all three replicas, and returns their names.
+  private static List<String> awaitAnswers() throws Exception {
+    var seen = Files.readAllLines(answers).size();
+    Await.until(
+        "three replicas answer",
+        SOON,
+        () -> assertThat(since(seen)).hasSizeGreaterThanOrEqualTo(3));
+    assertThat(since(0)).doesNotContain("FAILED");
+    return since(seen);
+  }
+
+  private static List<String> since(int line) throws IOException {
+    return Files.readAllLines(answers).stream().skip(line).distinct().sorted().toList();
+  }
+
+  @Test
+  @Order(1)
+  void replicasAnswerOnPort80WhileTheirDaemonIsDeadAndAfterItsRestart() throws Exception {
+    var replicas = awaitAnswers();
+    lab.node("w1").kill();
+    assertThat(awaitAnswers()).isEqualTo(replicas);
+    lab.node("w1").start();
+    var published = "http://%s:8080/hostname".formatted(lab.node("w1").address());
+    Await.until(
+        "the mesh answers",
+        SOON,
+        () -> SystemCommand.run(lab.node("m1").inside("busybox", "wget", "-qO-", published)));
+    assertThat(awaitAnswers()).isEqualTo(replicas);
+  }
+
+  @Test
+  @Order(2)
+  void theDoctorTestsEveryNodeAndLeavesNothing() throws Exception {
+    Await.until(
+        "the doctor is content",
+        SOON,
+        () ->
+            assertThat(manager.ok("network", "doctor"))
+                .containsPattern("doctor-\\w+ to w1 .* ok +packets of up to 1450"));
+    assertThat(manager.ok("service", "ls")).doesNotContain("doctor");
+  }
+
+  @Test
+  @Order(3)
+  void anUpdateAndADrainLoseNoCallAndTheDrainedNodeKeepsNothing() throws Exception {
+    var old = awaitAnswers();
+    manager.ok(
+        words("service update --force --update-order start-first --update-parallelism 0 web"));
+    Await.until(
+        "only new replicas answer",
+        SOON,
+        () -> assertThat(awaitAnswers()).doesNotContainAnyElementsOf(old));
+    var drained = namespacesOf("w1");
+    assertThat(drained).exists();
+    manager.ok(words("node update --availability drain w1"));
+    Await.until("w1 has no namespace", SOON, () -> assertThat(drained).doesNotExist());
+    awaitAnswers();
+  }
+
+  @Test
+  @Order(4)
+  void wrongForwardingEntriesAreRepaired() throws Exception {
+    manager.ok(words("service rm caller"));
+    manager.ok(words("node update --availability active w1"));
+    var site = new Site(lab, lab.node("w1"), Map.of(), SOON.multipliedBy(3), new Random(1));
+    // Its end fails unless packets cross again.
+    Catalogue.find("overlay.fdb").orElseThrow().inject(site).end();
+  }
+
+  @Test
+  @Order(5)
+  void theOnlyManagerAnswersItsTasksWhileItIsLockedAndAfterwards() throws Exception {
+    var task =
+        manager.ok(words("service ps -q --no-trunc -f desired-state=running -f node=m1 web"));
+    var inside =
+        new Namespace(namespacesOf("m1").resolve(task.lines().toList().getFirst() + ".net"));
+    var dig = new String[] {"dig", "+short", "+time=1", "+tries=100", "@127.0.0.11", "web"};
+    var address = inside.run(dig).lines().toList().getLast();
+    assertThat(address).startsWith("10.");
+    manager.ok(words("swarm update --autolock=true"));
+    var key = manager.ok(words("swarm unlock-key -q"));
+    Await.until(
+        "m1 is locked after a restart",
+        SOON,
+        () -> {
+          lab.node("m1").kill();
+          lab.node("m1").start();
+          assertThat(manager.ok("info")).containsPattern("Swarm: +locked");
+        });
+    assertThat(inside.run(dig)).contains(address);
+    Namespace.HOST.feed(
+        key,
+        Launcher.script().toString(),
+        "-H",
+        "unix://" + lab.node("m1").socket(),
+        "swarm",
+        "unlock");
+    assertThat(inside.run(dig)).contains(address);
+  }
+}

@@ -1,0 +1,221 @@
+package dev.skein.system.story;
+
+import static dev.skein.testcluster.Cli.words;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.cli.dev.DevNode;
+import dev.skein.system.client.Http;
+import dev.skein.system.client.Tasks;
+import dev.skein.system.released.Answers;
+import dev.skein.system.released.Release;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.TestCluster;
+import dev.skein.testcluster.TestNode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/// This build's daemons start on the data of each release, as after a power failure.
+/// `system-tests/record-release` shows what the data holds.
+final class ReleasedDataStoryTest {
+  private static final boolean ROOT = System.getProperty("user.name").equals("root");
+
+  @RegisterExtension
+  static final TestCluster CLUSTER =
+      ROOT ? TestCluster.outsiders(0).withContainers() : TestCluster.outsiders(0);
+
+  /// The recorded addresses, which no other story and no local cluster uses.
+  private static final String MANAGER = "127.98.0.1";
+
+  private static final String WORKER = "127.98.0.2";
+  private static final int WEB_PORT = 18623;
+
+  /// The fields that a restart or the passing of time may change. `ReleasedDataTest` compares them.
+  private static final Pattern VOLATILE =
+      Pattern.compile(
+          """
+          (cluster/\\w+|node/\\w+|service/yearly|task/\\w+/\\w+) \\. (Version|UpdatedAt)
+          | cluster/\\w+ \\. (FeatureLevel|BackupStatus)
+          | node/\\w+ \\. (Description|Status\\.Since|CertificateExpiresAt)
+          | service/yearly \\. JobStatus
+          | service/(container|everywhere) \\. (Version|UpdatedAt|UpdateStatus) # Updates go on.
+          | cluster/\\w+ \\. (DataPathPort|SubnetSize) \\W+ 0$ # Unset before there were networks.
+          | task/(web|reader|everywhere)/\\w+ \\. (Status|DesiredState)
+          | task/(pending|container)/\\w+ \\. Status\\.(Timestamp|Err)
+          | volume/\\w+ \\. Mountpoint
+          """,
+          Pattern.COMMENTS);
+
+  /// A restore makes new tokens and a new manager. A backup has no volumes.
+  private static final Pattern NOT_RESTORED =
+      Pattern.compile(
+          "cluster/\\w+\\.JoinTokens|node/|volume/|task/(web|reader|everywhere|failing)/");
+
+  private static @Nullable ServerSocket addresses;
+
+  private final List<TestNode> started = new ArrayList<>();
+
+  /// The same story may run in another checkout.
+  @BeforeAll
+  static void reserveTheAddresses() throws Exception {
+    var lock = InetAddress.getByName("127.98.0.254");
+    addresses =
+        Await.value(
+            "the recorded addresses are free",
+            Duration.ofMinutes(10),
+            () -> Optional.of(new ServerSocket(DevNode.PORT, 1, lock)));
+  }
+
+  @AfterAll
+  static void releaseTheAddresses() throws IOException {
+    if (addresses != null) {
+      addresses.close();
+    }
+  }
+
+  @AfterEach
+  void killTheNodes() throws Exception {
+    for (var node : started) {
+      node.killAll();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#all")
+  void aManagerAndAWorkerGoOnFromTheirStateDirectories(Release release) throws Exception {
+    var manager = node(release + "-m1", "m1");
+    var worker = node(release + "-w1", "w1");
+    release.unpack("m1", manager.directory());
+    release.unpack("w1", worker.directory());
+    start(manager, worker);
+    var recorded = release.objects("answered.txt");
+
+    awaitNewTasks(manager, "everywhere", 2, recorded);
+    requireServices(release, manager, recorded);
+    Await.soon(
+        "the worker forwards to web",
+        () -> assertThat(Http.whoami(WORKER, WEB_PORT)).containsEntry("Node", "m1"));
+    awaitLog(manager, "once", "written by the release");
+    requireObjects(release, manager, recorded);
+    if (ROOT && recorded.contains("volume/ledger is an object")) {
+      manager.cli().ok(words("service update -d --replicas 1 --image ? ledger", CLUSTER.image()));
+      awaitLog(manager, "ledger", "the first entry\nthe present password");
+    }
+    try (var client = manager.client()) {
+      var answers = new Answers(client);
+      release.requireKept("reports.txt", release.surface("reports.txt"), answers.reports());
+      var metrics = release.surface("metrics.txt");
+      if (!metrics.isEmpty()) {
+        Await.soon(
+            "all metrics", () -> release.requireKept("metrics.txt", metrics, answers.metrics()));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#withBackup")
+  void aNewManagerGoesOnFromABackup(Release release) throws Exception {
+    var manager = node(release + "-restored", "m1");
+    var passphrase =
+        Files.writeString(manager.directory().resolve("passphrase"), Release.PASSPHRASE);
+    start(manager);
+
+    manager
+        .cli()
+        .ok(
+            words(
+                "swarm restore --listen-addr ? --advertise-addr ? --passphrase-file ? ?",
+                MANAGER,
+                MANAGER,
+                passphrase.toString(),
+                release.backup().toString()));
+
+    var recorded = release.objects("answered.txt");
+    requireServices(release, manager, recorded);
+    requireObjects(release, manager, without(NOT_RESTORED, recorded));
+  }
+
+  private static TestNode node(String name, String hostname) throws IOException {
+    var node = CLUSTER.addStranger(name);
+    node.useOptions(
+        "--hostname", hostname, "--label", "disk=ssd", "--node-generic-resource", "gpu=one");
+    return node;
+  }
+
+  private void start(TestNode... nodes) throws Exception {
+    for (var node : nodes) {
+      node.launch();
+      started.add(node);
+    }
+    for (var node : nodes) {
+      node.awaitAnswer();
+    }
+  }
+
+  private static void requireObjects(Release release, TestNode manager, List<String> recorded)
+      throws IOException {
+    try (var client = manager.client()) {
+      release.requireKept(
+          "the objects", without(VOLATILE, recorded), new Answers(client).objects());
+    }
+  }
+
+  private static List<String> without(Pattern start, List<String> entries) {
+    return entries.stream().filter(entry -> !start.matcher(entry).lookingAt()).toList();
+  }
+
+  /// New tasks answer at the published port, and get their variables, secrets and configs.
+  private static void requireServices(Release release, TestNode manager, List<String> recorded)
+      throws Exception {
+    var web = awaitNewTasks(manager, "web", 1, recorded).getFirst();
+    Await.soon(
+        "web answers", () -> assertThat(Http.whoami(MANAGER, WEB_PORT)).containsEntry("Task", web));
+    var log = awaitLog(manager, awaitNewTasks(manager, "reader", 1, recorded).getFirst(), "done");
+    release.requireKept(
+        "task-variables.txt", release.surface("task-variables.txt"), Answers.taskVariables(log));
+    if (recorded.contains("secret/password is an object")) {
+      assertThat(log.lines())
+          .contains("the present password", "hello from reader", "AAH/IGJpbmFyeQ==");
+    }
+  }
+
+  /// The recorded tasks count as running until their nodes have reported.
+  private static List<String> awaitNewTasks(
+      TestNode manager, String service, int count, List<String> recorded) throws Exception {
+    return Await.value(
+        count + " new tasks of " + service + " run",
+        Await.SOON,
+        () ->
+            Optional.of(
+                    Tasks.ids(Tasks.running(manager, service)).stream()
+                        .filter(
+                            id ->
+                                !recorded.contains("task/" + service + "/" + id + " is an object"))
+                        .toList())
+                .filter(ids -> ids.size() == count));
+  }
+
+  private static String awaitLog(TestNode manager, String source, String text) throws Exception {
+    return Await.value(
+        source + " prints " + text,
+        Await.SOON,
+        () -> {
+          var log = manager.cli().run("service", "logs", "--raw", source).ok().out();
+          assertThat(log).contains(text);
+          return Optional.of(log);
+        });
+  }
+}

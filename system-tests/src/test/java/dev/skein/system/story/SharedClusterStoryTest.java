@@ -1,0 +1,33 @@
+package dev.skein.system.story;
+
+import dev.skein.testcluster.TestCluster;
+import org.junit.jupiter.api.ClassOrderer;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.TestClassOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/// The stories that need only a working cluster of one manager and two workers. Each story starts
+/// without services, so it also runs alone.
+@TestClassOrder(ClassOrderer.OrderAnnotation.class)
+final class SharedClusterStoryTest {
+
+  @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 2);
+
+  @Nested
+  @Order(1)
+  final class Health extends HealthStory {}
+
+  @Nested
+  @Order(2)
+  final class Rollout extends RolloutStory {}
+
+  @Nested
+  @Order(3)
+  final class KeptConnection extends KeptConnectionStory {}
+
+  /// Last, because it removes nodes.
+  @Nested
+  @Order(4)
+  final class Scale extends ScaleStory {}
+}

@@ -1,0 +1,170 @@
+package dev.skein.system.story;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.skein.cli.format.Json;
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Feature;
+import dev.skein.system.client.Tasks;
+import dev.skein.system.client.Writers;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.TestCluster;
+import dev.skein.testcluster.TestNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/// A cluster that an earlier build founded moves to this one. `system-tests/upgrade` makes the
+/// earlier build and runs this test.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@EnabledIfEnvironmentVariable(
+    named = "SKEIN_EARLIER",
+    matches = ".+",
+    disabledReason = "runs in ./verify --release")
+final class UpgradeStoryTest {
+  @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4);
+
+  private static final Duration SOON = Duration.ofMinutes(2);
+  private static final String SERVICE = "upgrade-idle";
+
+  /// A command that needs level 5.
+  private static final String[] BACKUPS =
+      "swarm update --backup-schedule @yearly --backup-dir /nonexistent --backup-secret newest"
+          .split(" ");
+
+  /// A command that level 1 has, with a setting that level 1 lacks.
+  private static final String[] PORT_OPTION =
+      ("service update -d --publish-add target=80,app=http " + SERVICE).split(" ");
+
+  private static int foundedAt;
+
+  private final Path earlier = Path.of(System.getenv("SKEIN_EARLIER"));
+  private final Path current = Launcher.script();
+  private final TestNode first = CLUSTER.node("n1");
+  private final TestNode second = CLUSTER.node("n2");
+  private final TestNode last = CLUSTER.node("n3");
+  private final TestNode worker = CLUSTER.node("n4");
+
+  @Test
+  @Order(1)
+  void theEarlierBuildFoundsTheCluster() throws Exception {
+    for (var node : CLUSTER.nodes()) {
+      restart(node, earlier);
+    }
+    // Daemons restart long before their nodes count as down, which would move their tasks.
+    CLUSTER.init(first, "--snapshot-interval", "20", "--dispatcher-heartbeat", "20s");
+    CLUSTER.join(second, first, "manager");
+    CLUSTER.join(last, first, "manager");
+    CLUSTER.join(worker, first, "worker");
+    CLUSTER.awaitReady(4, 3);
+    first
+        .cli()
+        .ok("service", "create", "--name", SERVICE, "--replicas", "4", "--process", "sleep", "1d");
+    foundedAt = level();
+  }
+
+  @Test
+  @Order(2)
+  void nodesGoForthAndBackInBothOrdersWhileOneManagerStays() throws Exception {
+    roll(current, first, second, worker);
+    roll(earlier, first, second, worker);
+    roll(current, worker, second, first);
+    roll(earlier, worker, second, first);
+    assertThat(level()).isEqualTo(foundedAt);
+  }
+
+  @Test
+  @Order(3)
+  void aNewFeatureIsRefusedUntilAllManagersHaveIt() throws Exception {
+    roll(current, first);
+    var passphrase =
+        Files.writeString(first.directory().resolve("passphrase"), "correct horse battery");
+    String[] secret = {"secret", "create", "newest", passphrase.toString()};
+    var hasSecrets = foundedAt >= Feature.FEATURE_CONTAINERS_VALUE;
+    if (hasSecrets) {
+      first.cli().ok(secret);
+    }
+    if (foundedAt < Features.PROGRAM) {
+      for (var leader : List.of(last, first)) {
+        first.cli().ok("node", "lead", leader.name());
+        assertThatThrownBy(this::useTheNewestFeature)
+            .hasMessageContaining("update skein on n2, n3");
+        for (var newer : hasSecrets ? List.<String[]>of() : List.of(secret, PORT_OPTION)) {
+          assertThat(first.cli().run(newer).toString()).contains("update skein on n2, n3");
+        }
+      }
+    }
+    roll(current, second, last, worker);
+    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(Features.PROGRAM));
+    if (!hasSecrets) {
+      first.cli().ok(secret);
+    }
+    first.cli().ok(BACKUPS);
+    useTheNewestFeature();
+  }
+
+  private void useTheNewestFeature() throws IOException {
+    var swarm = first.get("/swarm");
+    var spec = Json.make(swarm, "Spec");
+    Json.make(spec, "TaskDefaults.LogDriver").addProperty("Name", "local");
+    try (var client = first.client()) {
+      client.post("/swarm/update?version=" + Json.number(swarm, "Version.Index", 0), spec);
+    }
+  }
+
+  @Test
+  @Order(4)
+  void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
+    assumeTrue(foundedAt < Features.PROGRAM, "both builds have the same feature level");
+    assumeTrue(foundedAt > Feature.FEATURE_BASE_VALUE, "the earlier build predates feature levels");
+    last.kill();
+    last.useProgram(earlier);
+    last.launch();
+    assertThat(last.awaitEnd()).isNotZero();
+    assertThat(last.logTail()).contains("update skein on this node").doesNotContain("rm -r");
+    restart(last, current);
+    CLUSTER.awaitReady(4, 3);
+    assertThat(last.cli().ok("info")).contains("@yearly");
+  }
+
+  /// Replaces daemons one by one under load. No write may be lost and no task replaced.
+  private void roll(Path program, TestNode... nodes) throws Exception {
+    var managers = List.of(first, second, last);
+    var tasks = Tasks.ids(Tasks.awaitRunning(first, SERVICE, 4));
+    try (var writers = Writers.start(2, managers)) {
+      for (var node : nodes) {
+        restart(node, program);
+        CLUSTER.awaitReady(4, 3);
+        writers.awaitMore(20, SOON);
+      }
+      writers.stop();
+      for (var manager : managers) {
+        writers.requireKept(manager);
+      }
+      writers.removeServices(first);
+    }
+    assertThat(Tasks.ids(Tasks.awaitRunning(first, SERVICE, 4))).isEqualTo(tasks);
+  }
+
+  private static void restart(TestNode node, Path program) throws Exception {
+    node.kill();
+    node.useProgram(program);
+    node.start();
+  }
+
+  private int level() throws IOException {
+    var level = first.get("/swarm").get("FeatureLevel");
+    return Features.known(level == null ? 0 : level.getAsInt());
+  }
+}

@@ -1,6 +1,8 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.libc.CallFailed;
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
@@ -69,16 +71,17 @@ public final class Disk {
   /// Makes every read, write and fsync of the directory's ext4 file system fail with an
   /// input/output error, until it is mounted again. Data that was not fsynced is lost.
   public static void fail(Path directory) throws IOException {
+    var descriptor = Libc.call("open", directory, 0);
     try (var arena = Arena.ofConfined()) {
-      var flags = arena.allocateFrom(ValueLayout.JAVA_INT, WITHOUT_FLUSH);
-      CLibrary.withDescriptor(
-          directory,
-          descriptor ->
-              CLibrary.ioctl(
-                  "shutting down the file system of %s, which has to be ext4".formatted(directory),
-                  descriptor,
-                  SHUTDOWN,
-                  flags));
+      Libc.call(
+          "ioctl", descriptor, SHUTDOWN, arena.allocateFrom(ValueLayout.JAVA_INT, WITHOUT_FLUSH));
+    } catch (CallFailed e) {
+      throw new IOException(
+          "the file system of %s can't be shut down (%s); this needs root and ext4"
+              .formatted(directory, e.reason()),
+          e);
+    } finally {
+      Libc.call("close", descriptor);
     }
   }
 }

@@ -1,16 +1,13 @@
 package dev.skein.chaos.lab;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.MemorySegment;
-import java.lang.invoke.MethodHandle;
 import java.nio.ByteOrder;
 import java.util.Optional;
 
@@ -54,25 +51,6 @@ final class FramePort implements AutoCloseable {
 
   private static final short POLLIN = 1;
 
-  private static final MethodHandle OPEN =
-      CLibrary.function("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
-  private static final MethodHandle SOCKET =
-      CLibrary.function("socket", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT));
-  private static final MethodHandle IF_NAMETOINDEX =
-      CLibrary.function("if_nametoindex", FunctionDescriptor.of(JAVA_INT, ADDRESS));
-  private static final MethodHandle SETSOCKOPT =
-      CLibrary.function(
-          "setsockopt",
-          FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT));
-  private static final MethodHandle BIND =
-      CLibrary.function("bind", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT));
-  private static final MethodHandle POLL =
-      CLibrary.function("poll", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
-  private static final MethodHandle READ =
-      CLibrary.function("read", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
-  private static final MethodHandle WRITE =
-      CLibrary.function("write", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
-
   private final int descriptor;
   private final Arena arena = Arena.ofShared();
   private final MemorySegment polled = arena.allocate(8, 4);
@@ -93,20 +71,14 @@ final class FramePort implements AutoCloseable {
           "\"%s\" is no link's name: longer than %d bytes".formatted(name, NAME_BYTES_MAX));
     }
     try (var arena = Arena.ofConfined()) {
-      var path = arena.allocateFrom("/dev/net/tun");
-      var port =
-          new FramePort(
-              CLibrary.checked(
-                  "opening /dev/net/tun",
-                  () -> (int) OPEN.invokeExact(path, OPEN_READ_WRITE_NONBLOCK_CLOEXEC)));
+      var port = new FramePort(Libc.call("open", "/dev/net/tun", OPEN_READ_WRITE_NONBLOCK_CLOEXEC));
       var request = arena.allocate(IFREQ_BYTES);
       request.setString(0, name);
       request.set(JAVA_SHORT, IFREQ_FLAGS, TAP_WITHOUT_INFO_WITH_VNET_HEADER);
-      var offload = MemorySegment.ofAddress(CHECKSUM_AND_TCP_SEGMENTS);
       return port.prepared(
           () -> {
-            CLibrary.ioctl("making the link " + name, port.descriptor, TUNSETIFF, request);
-            CLibrary.ioctl("TUNSETOFFLOAD", port.descriptor, TUNSETOFFLOAD, offload);
+            Libc.call("ioctl", port.descriptor, TUNSETIFF, request);
+            Libc.call("ioctl", port.descriptor, TUNSETOFFLOAD, CHECKSUM_AND_TCP_SEGMENTS);
           });
     }
   }
@@ -114,17 +86,12 @@ final class FramePort implements AutoCloseable {
   /// Opens a link of the calling thread's network, to read its incoming frames and to send.
   static FramePort link(String name) throws IOException {
     try (var arena = Arena.ofConfined()) {
-      var text = arena.allocateFrom(name);
-      var index = (int) CLibrary.result(() -> (int) IF_NAMETOINDEX.invokeExact(text));
+      var index = Libc.attempt("if_nametoindex", name);
       if (index == 0) {
         throw new IOException("there is no link " + name);
       }
       // No protocol yet: otherwise the socket gets the frames of all links until it is bound.
-      var port =
-          new FramePort(
-              CLibrary.checked(
-                  "opening a packet socket",
-                  () -> (int) SOCKET.invokeExact(AF_PACKET, SOCK_RAW_NONBLOCK_CLOEXEC, 0)));
+      var port = new FramePort(Libc.call("socket", AF_PACKET, SOCK_RAW_NONBLOCK_CLOEXEC, 0));
       var address = arena.allocate(SOCKADDR_LL_BYTES, 4);
       address.set(JAVA_SHORT, 0, (short) AF_PACKET);
       address.set(JAVA_SHORT.withOrder(ByteOrder.BIG_ENDIAN), 2, ETH_P_ALL);
@@ -134,9 +101,7 @@ final class FramePort implements AutoCloseable {
             port.set(SOL_PACKET, PACKET_VNET_HDR, 1);
             port.set(SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
             port.set(SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BYTES);
-            CLibrary.checked(
-                "reading the frames of " + name,
-                () -> (int) BIND.invokeExact(port.descriptor, address, SOCKADDR_LL_BYTES));
+            Libc.call("bind", port.descriptor, address, SOCKADDR_LL_BYTES);
           });
     }
   }
@@ -158,9 +123,7 @@ final class FramePort implements AutoCloseable {
   private void set(int level, int option, int value) throws IOException {
     try (var arena = Arena.ofConfined()) {
       var pointer = arena.allocateFrom(JAVA_INT, value);
-      CLibrary.checked(
-          "setting option %d of a packet socket".formatted(option),
-          () -> (int) SETSOCKOPT.invokeExact(descriptor, level, option, pointer, Integer.BYTES));
+      Libc.call("setsockopt", descriptor, level, option, pointer, Integer.BYTES);
     }
   }
 
@@ -175,7 +138,7 @@ final class FramePort implements AutoCloseable {
 
   /// Waits for a frame.
   Readiness await(int millis) throws IOException {
-    var found = CLibrary.result(() -> (int) POLL.invokeExact(polled, 1L, millis));
+    var found = Libc.attempt("poll", polled, 1L, millis);
     var events = polled.get(JAVA_SHORT, 6);
     if (found <= 0) {
       return Readiness.QUIET;
@@ -185,10 +148,7 @@ final class FramePort implements AutoCloseable {
 
   /// The next frame, if there is one.
   Optional<byte[]> read() throws IOException {
-    var length =
-        (int)
-            CLibrary.result(
-                () -> (long) READ.invokeExact(descriptor, incoming, (long) FRAME_BYTES_MAX));
+    var length = Libc.attempt("read", descriptor, incoming, FRAME_BYTES_MAX);
     return length <= 0
         ? Optional.empty()
         : Optional.of(incoming.asSlice(0, length).toArray(JAVA_BYTE));
@@ -199,15 +159,13 @@ final class FramePort implements AutoCloseable {
   /// @return whether the link accepted the frame
   boolean write(byte[] frame) throws IOException {
     MemorySegment.copy(frame, 0, outgoing, JAVA_BYTE, 0, frame.length);
-    return CLibrary.result(
-            () -> (long) WRITE.invokeExact(descriptor, outgoing, (long) frame.length))
-        == frame.length;
+    return Libc.attempt("write", descriptor, outgoing, frame.length) == frame.length;
   }
 
   /// Call this only when no thread uses the port any more.
   @Override
   public void close() throws IOException {
-    CLibrary.close(descriptor);
+    Libc.call("close", descriptor);
     arena.close();
   }
 }

@@ -1,9 +1,7 @@
 package dev.skein.chaos.lab;
 
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.ValueLayout;
-import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
 /// Moves single threads into the network namespace of an isolated lab. Their new connections are in
@@ -13,11 +11,6 @@ public final class NetworkNamespace {
   /// `CLONE_NEWNET`, linux/sched.h.
   private static final int NETWORK = 0x40000000;
 
-  private static final MethodHandle SETNS =
-      CLibrary.function(
-          "setns",
-          FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
-
   private NetworkNamespace() {}
 
   /// Moves the calling thread, which must be a platform thread and stays there until it ends.
@@ -25,12 +18,13 @@ public final class NetworkNamespace {
     if (Thread.currentThread().isVirtual()) {
       throw new IllegalStateException("a virtual thread has no network of its own");
     }
-    CLibrary.withDescriptor(
-        namespace,
-        descriptor -> {
-          if ((int) SETNS.invokeExact(descriptor, NETWORK) != 0) {
-            throw new IOException(namespace + " can't be entered; this needs root");
-          }
-        });
+    var descriptor = Libc.call("open", namespace, 0);
+    try {
+      if (Libc.attempt("setns", descriptor, NETWORK) != 0) {
+        throw new IOException(namespace + " can't be entered; this needs root");
+      }
+    } finally {
+      Libc.call("close", descriptor);
+    }
   }
 }

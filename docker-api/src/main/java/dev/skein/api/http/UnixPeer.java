@@ -1,16 +1,12 @@
 package dev.skein.api.http;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
+import dev.skein.host.libc.Libc;
 import io.netty.channel.Channel;
 import io.netty.channel.unix.DomainSocketChannel;
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 
 /// What Linux tells about the other end of a unix socket. Call it on the channel's event loop,
@@ -37,21 +33,8 @@ final class UnixPeer {
     }
     try (var arena = Arena.ofConfined()) {
       var bytes = arena.allocate(JAVA_INT);
-      var result = (int) Libc.IOCTL.invokeExact(unix.fd().intValue(), SIOCOUTQ, bytes);
+      var result = Libc.attempt("ioctl", unix.fd().intValue(), SIOCOUTQ, bytes);
       return result == 0 && bytes.get(JAVA_INT, 0) > 0;
-    } catch (Throwable e) {
-      throw new IllegalStateException("ioctl can't be called", e);
     }
-  }
-
-  /// Linked at its first use.
-  private static final class Libc {
-    @SuppressWarnings("restricted") // Netty has no call for it.
-    private static final MethodHandle IOCTL =
-        Linker.nativeLinker()
-            .downcallHandle(
-                Linker.nativeLinker().defaultLookup().findOrThrow("ioctl"),
-                FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, ADDRESS),
-                Linker.Option.firstVariadicArg(2));
   }
 }

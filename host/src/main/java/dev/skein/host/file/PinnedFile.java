@@ -2,8 +2,8 @@ package dev.skein.host.file;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
-import dev.skein.host.libc.Linux;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
@@ -39,14 +39,8 @@ public final class PinnedFile implements AutoCloseable {
 
   private static final Map<Integer, String> ERRORS =
       Map.of(
-          1, "operation not permitted",
-          13, "permission denied",
           16, "it is a mount point",
-          17, "it exists already",
           18, "it is on another file system",
-          28, "no space left on device",
-          30, "read-only file system",
-          36, "file name too long",
           39, "it is a directory that is not empty");
 
   /// The kinds of files, with their bits in a mode.
@@ -88,7 +82,7 @@ public final class PinnedFile implements AutoCloseable {
 
   /// Pins what a trusted path leads to.
   public static PinnedFile open(Path path) throws IOException {
-    return new PinnedFile(call("open", path.toString(), O_PATH | O_CLOEXEC));
+    return new PinnedFile(call("open", path, O_PATH | O_CLOEXEC));
   }
 
   /// Pins an entry of this directory.
@@ -173,7 +167,7 @@ public final class PinnedFile implements AutoCloseable {
   }
 
   public PinnedFile makeHardLink(String name, PinnedFile target) throws IOException {
-    call("linkat", AT_FDCWD, target.path().toString(), descriptor, name, AT_SYMLINK_FOLLOW);
+    call("linkat", AT_FDCWD, target.path(), descriptor, name, AT_SYMLINK_FOLLOW);
     return child(name);
   }
 
@@ -184,9 +178,9 @@ public final class PinnedFile implements AutoCloseable {
 
   /// Sets the owner, and then the permissions unless this is a symbolic link.
   public void setAccess(int uid, int gid, int permissions) throws IOException {
-    call("chown", path().toString(), uid, gid);
+    call("chown", path(), uid, gid);
     if (stat().type() != Type.LINK) {
-      call("chmod", path().toString(), permissions);
+      call("chmod", path(), permissions);
     }
   }
 
@@ -196,27 +190,18 @@ public final class PinnedFile implements AutoCloseable {
       long seconds = time.getEpochSecond();
       long nanos = time.getNano();
       var times = arena.allocateFrom(ValueLayout.JAVA_LONG, seconds, nanos, seconds, nanos);
-      call("utimensat", AT_FDCWD, path().toString(), times.address(), 0);
+      call("utimensat", AT_FDCWD, path(), times.address(), 0);
     }
   }
 
-  /// @param arguments numbers and texts
   private static int call(String function, Object... arguments) throws IOException {
-    try (var arena = Arena.ofConfined()) {
-      return Libc.call(
-          function,
-          Stream.of(arguments)
-              .mapToLong(
-                  each ->
-                      each instanceof String text
-                          ? arena.allocateFrom(text).address()
-                          : ((Number) each).longValue())
-              .toArray());
-    } catch (Linux.CallFailed e) {
+    try {
+      return Libc.call(function, arguments);
+    } catch (CallFailed e) {
       if (e.errno() == ENOENT || e.errno() == ENOTDIR) {
         throw new NoSuchFileException("no such file or directory");
       }
-      throw new IOException(ERRORS.getOrDefault(e.errno(), e.getMessage()), e);
+      throw new IOException(ERRORS.getOrDefault(e.errno(), e.reason()), e);
     }
   }
 

@@ -2,7 +2,6 @@ package dev.skein.host.file;
 
 import dev.skein.host.libc.Libc;
 import java.io.IOException;
-import java.lang.foreign.Arena;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.concurrent.ExecutionException;
@@ -37,25 +36,16 @@ public final class Rebinding {
 
   private static int enterAndMount(long pid, Path source, String target) throws IOException {
     var open = new ArrayList<Integer>();
-    try (var arena = Arena.ofConfined()) {
-      var from = arena.allocateFrom(source.toString()).address();
-      var to = arena.allocateFrom(target).address();
-      var tree = Libc.call("syscall", SYS_OPEN_TREE, AT_FDCWD, from, OPEN_TREE_CLONE | O_CLOEXEC);
+    try {
+      var tree = Libc.call("syscall", SYS_OPEN_TREE, AT_FDCWD, source, OPEN_TREE_CLONE | O_CLOEXEC);
       open.add(tree);
-      var namespace =
-          Libc.call("open", arena.allocateFrom("/proc/" + pid + "/ns/mnt").address(), O_CLOEXEC);
+      var namespace = Libc.call("open", "/proc/" + pid + "/ns/mnt", O_CLOEXEC);
       open.add(namespace);
       Libc.call("unshare", CLONE_FS);
       Libc.call("setns", namespace, CLONE_NEWNS);
-      Libc.call("umount2", to, MNT_DETACH);
+      Libc.call("umount2", target, MNT_DETACH);
       return Libc.call(
-          "syscall",
-          SYS_MOVE_MOUNT,
-          tree,
-          arena.allocateFrom("").address(),
-          AT_FDCWD,
-          to,
-          MOVE_MOUNT_F_EMPTY_PATH);
+          "syscall", SYS_MOVE_MOUNT, tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH);
     } finally {
       for (int fd : open) {
         Libc.call("close", fd);

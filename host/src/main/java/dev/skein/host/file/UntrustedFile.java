@@ -1,9 +1,8 @@
 package dev.skein.host.file;
 
+import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
-import dev.skein.host.libc.Linux;
 import java.io.IOException;
-import java.lang.foreign.Arena;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -19,16 +18,10 @@ public final class UntrustedFile {
   /// Empty unless it is a regular file of at most `bytesMax`, and no link below `root` leads to it.
   public static byte[] read(Path root, String relative, int bytesMax) throws IOException {
     var file = root.toRealPath().resolve(relative);
-    if (Linux.available().isEmpty()) {
-      // Such a daemon can't enter running containers.
-      return Files.exists(file) && file.toRealPath().equals(file)
-          ? content(file, bytesMax)
-          : new byte[0];
-    }
     int fd;
-    try (var arena = Arena.ofConfined()) {
-      fd = Libc.call("open", arena.allocateFrom(file.toString()).address(), PIN);
-    } catch (Linux.CallFailed e) {
+    try {
+      fd = Libc.call("open", file, PIN);
+    } catch (CallFailed e) {
       if (Files.exists(file)) {
         throw e;
       }

@@ -1,41 +1,93 @@
 package dev.skein.host.libc;
 
+import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
-import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// Calls functions of the C library that take only integers and pointers, which all travel in the
-/// same registers on x86-64 and arm64. Each is linked at its first use. Thread-safe.
+/// Calls the functions of the C library that take up to six numbers or pointers and return an
+/// `int`. 64-bit Linux passes these in registers, and a function ignores those that it does not
+/// need, so one method handle serves all functions. Thread-safe.
+///
+/// An argument is a number, a [MemorySegment], or any other object, whose text is passed as a C
+/// string.
+@SuppressWarnings("restricted") // Calling C functions is what this class is for.
 public final class Libc {
-  private static final int ARGUMENTS_MAX = 6;
-  private static final FunctionDescriptor SIGNATURE =
-      FunctionDescriptor.of(
-          JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG);
-  private static final Map<String, MethodHandle> FUNCTIONS = new ConcurrentHashMap<>();
+  private static final Linker LINKER = Linker.nativeLinker();
+  private static final Map<String, MemorySegment> FUNCTIONS = new ConcurrentHashMap<>();
+  private static final long ERRNO =
+      Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
+
+  /// Declared as variadic, because `open`, `ioctl` and `syscall` are.
+  private static final MethodHandle FUNCTION =
+      LINKER.downcallHandle(
+          FunctionDescriptor.of(
+              JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
+          Linker.Option.captureCallState("errno"),
+          Linker.Option.firstVariadicArg(1));
 
   private Libc() {}
 
-  /// @throws Linux.CallFailed if the result is negative
-  public static int call(String name, long... arguments) throws IOException {
-    var linux =
-        Linux.available()
-            .orElseThrow(() -> new IOException("the daemon's JVM does not allow native calls"));
-    var function =
-        FUNCTIONS.computeIfAbsent(
-            name,
-            _ ->
-                Linux.bind(
-                    Linker.nativeLinker(), name, SIGNATURE, Linker.Option.firstVariadicArg(1)));
-    var a = Arrays.copyOf(arguments, ARGUMENTS_MAX);
-    return (int)
-        linux.call(
-            name, state -> (int) function.invokeExact(state, a[0], a[1], a[2], a[3], a[4], a[5]));
+  /// Calls a function and returns its result.
+  ///
+  /// @throws CallFailed if the result is negative
+  public static int call(String name, Object... arguments) throws CallFailed {
+    var result = attempt(name, arguments);
+    if (result < 0) {
+      throw new CallFailed("%s(%s)".formatted(name, arguments[0]), -result);
+    }
+    return result;
+  }
+
+  /// Calls a function and returns its result, or the negative `errno`.
+  public static int attempt(String name, Object... arguments) {
+    try (var arena = Arena.ofConfined()) {
+      var words = new long[6];
+      for (var i = 0; i < arguments.length; i++) {
+        words[i] =
+            arguments[i] instanceof Number number
+                ? number.longValue()
+                : pointer(arguments[i], arena).address();
+      }
+      var state = arena.allocate(Linker.Option.captureStateLayout());
+      var result =
+          (int)
+              FUNCTION.invokeExact(
+                  find(name), state, words[0], words[1], words[2], words[3], words[4], words[5]);
+      return result < 0 ? -state.get(JAVA_INT, ERRNO) : result;
+    } catch (RuntimeException | Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IllegalStateException(name + " threw", e);
+    }
+  }
+
+  /// The library's description of an error's number.
+  public static String describe(int errno) {
+    try {
+      var strerror =
+          LINKER.downcallHandle(find("strerror"), FunctionDescriptor.of(ADDRESS, JAVA_INT));
+      return ((MemorySegment) strerror.invokeExact(errno)).reinterpret(Long.MAX_VALUE).getString(0);
+    } catch (Throwable e) {
+      throw new IllegalStateException("strerror threw", e);
+    }
+  }
+
+  private static MemorySegment pointer(Object argument, Arena arena) {
+    return argument instanceof MemorySegment memory
+        ? memory
+        : arena.allocateFrom(argument.toString());
+  }
+
+  private static MemorySegment find(String name) {
+    return FUNCTIONS.computeIfAbsent(name, LINKER.defaultLookup()::findOrThrow);
   }
 }

@@ -1,21 +1,16 @@
 package dev.skein.host.net;
 
+import static dev.skein.host.libc.Libc.attempt;
+import static dev.skein.host.libc.Libc.call;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
+import dev.skein.host.libc.CallFailed;
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.MemoryLayout.PathElement;
-import java.lang.foreign.MemorySegment;
-import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 
 /// The system calls for network namespaces and netlink, which the JDK lacks. They act on the
 /// calling thread.
@@ -36,20 +31,6 @@ final class SystemCalls {
 
   /// Netlink cuts listings to this size. Only errors are longer: they repeat the request.
   private static final int DATAGRAM_BYTES = 8192;
-
-  private static final Map<String, MemorySegment> FUNCTIONS = new ConcurrentHashMap<>();
-  private static final long ERRNO =
-      Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
-
-  /// Calls any of them: 64-bit Linux passes five numbers or pointers in registers, and a function
-  /// ignores those that it does not need.
-  @SuppressWarnings("restricted") // Calling C functions is what this class is for.
-  private static final MethodHandle FUNCTION =
-      Linker.nativeLinker()
-          .downcallHandle(
-              FunctionDescriptor.of(
-                  JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG),
-              Linker.Option.captureCallState("errno"));
 
   private SystemCalls() {}
 
@@ -96,7 +77,7 @@ final class SystemCalls {
   /// In a user namespace the size stays within `net.core.wmem_max`.
   static void setSendBuffer(int socket, int bytes) throws IOException {
     try (var arena = Arena.ofConfined()) {
-      var size = arena.allocateFrom(JAVA_INT, bytes).address();
+      var size = arena.allocateFrom(JAVA_INT, bytes);
       if (attempt("setsockopt", socket, SOL_SOCKET, SO_SNDBUFFORCE, size, Integer.BYTES) < 0) {
         call("setsockopt", socket, SOL_SOCKET, SO_SNDBUF, size, Integer.BYTES);
       }
@@ -106,13 +87,12 @@ final class SystemCalls {
   /// Sends a datagram and returns all that have arrived by then.
   static List<byte[]> exchange(int socket, byte[] request) throws IOException {
     try (var arena = Arena.ofConfined()) {
-      call("send", socket, arena.allocateFrom(JAVA_BYTE, request).address(), request.length);
+      call("send", socket, arena.allocateFrom(JAVA_BYTE, request), request.length);
       var buffer = arena.allocate(DATAGRAM_BYTES);
       var answers = new ArrayList<byte[]>();
       var overflowed = false;
       int result;
-      while ((result = attempt("recv", socket, buffer.address(), DATAGRAM_BYTES, MSG_DONTWAIT))
-          != -EAGAIN) {
+      while ((result = attempt("recv", socket, buffer, DATAGRAM_BYTES, MSG_DONTWAIT)) != -EAGAIN) {
         if (result >= 0) {
           answers.add(buffer.asSlice(0, result).toArray(JAVA_BYTE));
         } else if (result == -ENOBUFS && !overflowed) {
@@ -130,54 +110,10 @@ final class SystemCalls {
   }
 
   static IOException failure(String what, int errno) {
-    var reason =
-        switch (errno) {
-          case 1 -> "operation not permitted";
-          case 2 -> "no such file";
-          case 12 -> "out of memory";
-          case 13 -> "permission denied";
-          case 17 -> "it exists already";
-          case 19 -> "no such link";
-          case 22 -> "invalid argument";
-          case 24 -> "too many open files";
-          case 54 -> "the bridge has no free port";
-          default -> "errno " + errno;
-        };
-    return new IOException(what + ": " + reason);
-  }
-
-  private static int call(String name, Object... arguments) throws IOException {
-    var result = attempt(name, arguments);
-    if (result < 0) {
-      throw failure("%s(%s)".formatted(name, arguments[0]), -result);
-    }
-    return result;
-  }
-
-  /// Returns the result, or the negative `errno`.
-  ///
-  /// @param arguments numbers, or objects that are passed as C strings
-  private static int attempt(String name, Object... arguments) {
-    try (var arena = Arena.ofConfined()) {
-      var words = new long[5];
-      for (var i = 0; i < arguments.length; i++) {
-        words[i] =
-            arguments[i] instanceof Number number
-                ? number.longValue()
-                : arena.allocateFrom(arguments[i].toString()).address();
-      }
-      var function =
-          FUNCTIONS.computeIfAbsent(name, Linker.nativeLinker().defaultLookup()::findOrThrow);
-      var state = arena.allocate(Linker.Option.captureStateLayout());
-      var result =
-          (int)
-              FUNCTION.invokeExact(
-                  function, state, words[0], words[1], words[2], words[3], words[4]);
-      return result < 0 ? -state.get(JAVA_INT, ERRNO) : result;
-    } catch (RuntimeException | Error e) {
-      throw e;
-    } catch (Throwable e) {
-      throw new IllegalStateException("a C function threw", e);
-    }
+    return switch (errno) {
+      case 19 -> new IOException(what + ": no such link");
+      case 54 -> new IOException(what + ": the bridge has no free port");
+      default -> new CallFailed(what, errno);
+    };
   }
 }

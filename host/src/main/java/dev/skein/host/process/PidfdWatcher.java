@@ -1,8 +1,12 @@
 package dev.skein.host.process;
 
-import dev.skein.host.libc.Linux;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import dev.skein.host.libc.CallFailed;
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -16,7 +20,19 @@ public final class PidfdWatcher implements ProcessWatcher {
 
   private static final int MAX_EVENTS = 64;
 
-  private final Linux linux;
+  private static final int EINTR = 4;
+  private static final int EPOLL_CTL_ADD = 1;
+  private static final int CLOEXEC = 0x80000;
+
+  /// `EPOLLIN | EPOLLONESHOT`: reports a readable descriptor once.
+  private static final int ONCE = 0x1 | (1 << 30);
+
+  /// `struct epoll_event` is packed on x86-64 only. It ends with eight bytes of our data.
+  private static final long EVENT_BYTES =
+      System.getProperty("os.arch", "").equals("amd64") ? 12 : 16;
+
+  private static final long DATA_OFFSET = EVENT_BYTES - 8;
+
   private final int epoll;
   private final int wakeUp;
 
@@ -26,38 +42,37 @@ public final class PidfdWatcher implements ProcessWatcher {
   private volatile boolean closed;
 
   /// Starts the watcher's thread.
-  public PidfdWatcher(Linux linux) throws IOException {
-    this.linux = linux;
-    epoll = linux.epollCreate();
-    wakeUp = linux.eventfd();
-    linux.epollAdd(epoll, wakeUp, wakeUp);
+  public PidfdWatcher() throws IOException {
+    epoll = Libc.call("epoll_create1", CLOEXEC);
+    wakeUp = Libc.call("eventfd", 0, CLOEXEC);
+    add(wakeUp);
     thread = Thread.ofPlatform().daemon().name("task-exits").start(this::run);
   }
 
   @Override
   public void watch(ProcessId id, Runnable onGone) throws IOException {
-    int pidfd;
-    try {
-      pidfd = linux.pidfdOpen(id.pid());
-    } catch (Linux.CallFailed e) {
-      if (e.errno() != Linux.ESRCH) {
-        throw e;
-      }
-      tell(onGone);
-      return;
-    }
-    if (!ProcFs.alive(id)) {
-      linux.close(pidfd);
+    var pidfd = Pidfd.open(id);
+    if (pidfd < 0) {
       tell(onGone);
       return;
     }
     synchronized (watched) {
       if (closed) {
-        linux.close(pidfd);
+        Libc.call("close", pidfd);
         return;
       }
       watched.put(pidfd, onGone);
-      linux.epollAdd(epoll, pidfd, pidfd);
+      add(pidfd);
+    }
+  }
+
+  /// Any thread may add a descriptor while another waits.
+  private void add(int descriptor) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var event = arena.allocate(EVENT_BYTES, 8);
+      event.set(JAVA_INT, 0, ONCE);
+      event.set(JAVA_INT, DATA_OFFSET, descriptor);
+      Libc.call("epoll_ctl", epoll, EPOLL_CTL_ADD, descriptor, event);
     }
   }
 
@@ -75,7 +90,7 @@ public final class PidfdWatcher implements ProcessWatcher {
       closed = true;
     }
     try {
-      linux.eventfdWrite(wakeUp);
+      Libc.call("eventfd_write", wakeUp, 1);
       thread.join();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -85,22 +100,27 @@ public final class PidfdWatcher implements ProcessWatcher {
   }
 
   private void run() {
-    try {
+    try (var arena = Arena.ofConfined()) {
+      var events = arena.allocate(EVENT_BYTES * MAX_EVENTS, 8);
       while (!closed) {
-        for (var data : linux.epollWait(epoll, MAX_EVENTS)) {
-          var pidfd = (int) data;
+        var count = Libc.attempt("epoll_wait", epoll, events, MAX_EVENTS, -1);
+        if (count < 0 && count != -EINTR) {
+          throw new CallFailed("epoll_wait", -count);
+        }
+        for (var i = 0; i < count; i++) {
+          var pidfd = events.get(JAVA_INT, i * EVENT_BYTES + DATA_OFFSET);
           var onGone = watched.remove(pidfd);
           if (onGone != null) {
-            linux.close(pidfd);
+            Libc.call("close", pidfd);
             tell(onGone);
           }
         }
       }
       for (var pidfd : watched.keySet()) {
-        linux.close(pidfd);
+        Libc.call("close", pidfd);
       }
-      linux.close(wakeUp);
-      linux.close(epoll);
+      Libc.call("close", wakeUp);
+      Libc.call("close", epoll);
     } catch (IOException e) {
       // Without this thread no exit would ever be noticed, so fail instead of looking healthy.
       LOG.error("the watcher of task exits failed", e);

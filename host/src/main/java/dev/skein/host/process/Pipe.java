@@ -5,8 +5,8 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
-import dev.skein.host.libc.Linux;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -44,17 +44,13 @@ public final class Pipe implements Closeable {
   private boolean closed;
 
   private Pipe(Path path, int access) throws IOException {
-    try (var arena = Arena.ofConfined()) {
-      fd = Libc.call("open", arena.allocateFrom(path.toString()).address(), access | OPEN_FLAGS);
-    }
+    fd = Libc.call("open", path, access | OPEN_FLAGS);
   }
 
   /// Makes a FIFO that only its owner may use, and returns its path.
   public static Path makeFifo(Path path) throws IOException {
-    try (var arena = Arena.ofConfined()) {
-      Libc.call("mkfifo", arena.allocateFrom(path.toString()).address(), OWNER_ONLY);
-      return path;
-    }
+    Libc.call("mkfifo", path, OWNER_ONLY);
+    return path;
   }
 
   /// Opens a FIFO at once. It reads as ended while it has no writer.
@@ -124,7 +120,7 @@ public final class Pipe implements Closeable {
   private int transfer(String function, MemorySegment bytes) throws IOException {
     try {
       return call(function, bytes.address(), bytes.byteSize());
-    } catch (Linux.CallFailed e) {
+    } catch (CallFailed e) {
       return switch (e.errno()) {
         case EAGAIN, EINTR -> -1;
         // A terminal that no process has open any more.
@@ -138,7 +134,7 @@ public final class Pipe implements Closeable {
     try {
       POLLS.submit(() -> poll(event)).get();
     } catch (ExecutionException e) {
-      if (!(e.getCause() instanceof Linux.CallFailed failed && failed.errno() == EINTR)) {
+      if (!(e.getCause() instanceof CallFailed failed && failed.errno() == EINTR)) {
         throw new IOException("cannot wait for a pipe", e);
       }
     }
@@ -147,7 +143,7 @@ public final class Pipe implements Closeable {
   private int poll(int event) throws IOException {
     try (var arena = Arena.ofConfined()) {
       // A `struct pollfd`, little-endian.
-      return Libc.call("poll", arena.allocateFrom(JAVA_INT, fd, event).address(), 1, POLL_MILLIS);
+      return Libc.call("poll", arena.allocateFrom(JAVA_INT, fd, event), 1, POLL_MILLIS);
     }
   }
 

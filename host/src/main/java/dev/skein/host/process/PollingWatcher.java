@@ -8,7 +8,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /// Watches by reading `/proc` every [#PERIOD_MILLIS] while there are processes to watch, on systems
-/// without `pidfd_open` or native access.
+/// without `pidfd_open`.
 public final class PollingWatcher implements ProcessWatcher {
 
   /// The longest delay until an exit is noticed.
@@ -33,7 +33,7 @@ public final class PollingWatcher implements ProcessWatcher {
 
   @Override
   public String description() {
-    return "looking at /proc every " + PERIOD_MILLIS + " ms: this JVM was not given native access";
+    return "looking at /proc every " + PERIOD_MILLIS + " ms: the kernel offers no pidfd";
   }
 
   @Override

@@ -1,6 +1,6 @@
 package dev.skein.host.process;
 
-import dev.skein.host.libc.Linux;
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -16,6 +16,8 @@ import org.slf4j.LoggerFactory;
 /// no time for its heartbeats loses its place. The same goes for memory: see [OomScore].
 /// Thread-safe.
 public final class Priority {
+  /// On Linux it means one thread.
+  private static final int PRIO_PROCESS = 0;
 
   /// The weight of nine ordinary threads, by the kernel's table `sched_prio_to_weight`.
   private static final int FIRST = -10;
@@ -82,16 +84,7 @@ public final class Priority {
 
   /// @param thread its number, 0 for the calling one
   private static boolean set(int thread, int nice) {
-    try {
-      var linux = Linux.available();
-      if (linux.isPresent()) {
-        linux.get().setPriority(thread, nice);
-        return true;
-      }
-    } catch (IOException e) {
-      // A thread that has ended, or no right.
-      LOG.debug("thread {} keeps its priority", thread, e);
-    }
-    return false;
+    // It fails for a thread that has ended, and without the right.
+    return Libc.attempt("setpriority", PRIO_PROCESS, thread, nice) == 0;
   }
 }

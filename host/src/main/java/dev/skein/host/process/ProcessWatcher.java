@@ -1,6 +1,5 @@
 package dev.skein.host.process;
 
-import dev.skein.host.libc.Linux;
 import java.io.IOException;
 
 /// Reports when processes end, including those that are not children of this one.
@@ -19,16 +18,6 @@ public interface ProcessWatcher extends AutoCloseable {
 
   /// The best watcher for this system.
   static ProcessWatcher open() throws IOException {
-    var linux = Linux.available();
-    if (linux.isPresent()) {
-      try {
-        linux.get().close(linux.get().pidfdOpen(ProcessHandle.current().pid()));
-        return new PidfdWatcher(linux.get());
-      } catch (Linux.CallFailed e) {
-        // The kernel is older than 5.3, or a sandbox forbids the call.
-        return new PollingWatcher();
-      }
-    }
-    return new PollingWatcher();
+    return Pidfd.isAvailable() ? new PidfdWatcher() : new PollingWatcher();
   }
 }

@@ -2,7 +2,6 @@ package dev.skein.host.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.host.libc.Linux;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -25,7 +24,7 @@ class ProcessWatcherTest {
     return Stream.of(
         () -> {
           try {
-            return new PidfdWatcher(Linux.available().orElseThrow());
+            return new PidfdWatcher();
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }

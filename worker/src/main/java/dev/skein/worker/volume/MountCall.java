@@ -1,16 +1,9 @@
 package dev.skein.worker.volume;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.host.libc.Libc;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.MemoryLayout.PathElement;
-import java.lang.foreign.MemorySegment;
 import java.net.URISyntaxException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -86,7 +79,7 @@ final class MountCall {
             "-Xmx16m",
             "--enable-native-access=ALL-UNNAMED",
             "-cp",
-            classPath(),
+            location(MountCall.class) + ":" + location(Libc.class),
             MountCall.class.getName());
     builder.environment().keySet().retainAll(List.of("PATH"));
     // In Base64, so that the locale's encoding does not matter.
@@ -96,48 +89,26 @@ final class MountCall {
     return builder;
   }
 
-  private static String classPath() throws IOException {
+  private static String location(Class<?> type) throws IOException {
     try {
-      var location = MountCall.class.getProtectionDomain().getCodeSource().getLocation();
+      var location = type.getProtectionDomain().getCodeSource().getLocation();
       return Path.of(location.toURI()).toString();
     } catch (URISyntaxException e) {
       throw new IOException("cannot find the daemon's own program", e);
     }
   }
 
-  @SuppressWarnings("restricted") // The process is started with native access.
-  static void main() throws Throwable {
+  static void main() {
     var encoded = System.getenv().getOrDefault(VARIABLE, "");
     var arguments = new String(Base64.getDecoder().decode(encoded), UTF_8).split("\0", -1);
-    var linker = Linker.nativeLinker();
-    var mount =
-        linker.downcallHandle(
-            linker.defaultLookup().findOrThrow("mount"),
-            FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, ADDRESS),
-            Linker.Option.captureCallState("errno"));
-    var arena = Arena.global();
-    var layout = Linker.Option.captureStateLayout();
-    var state = arena.allocate(layout);
-    var result =
-        (int)
-            mount.invokeExact(
-                state,
-                arena.allocateFrom(arguments[0]),
-                arena.allocateFrom(arguments[1]),
-                arena.allocateFrom(arguments[2]),
-                Long.parseLong(arguments[3]),
-                arena.allocateFrom(arguments[4]));
-    if (result != 0) {
-      var errno = state.get(JAVA_INT, layout.byteOffset(PathElement.groupElement("errno")));
-      var strerror =
-          linker.downcallHandle(
-              linker.defaultLookup().findOrThrow("strerror"),
-              FunctionDescriptor.of(ADDRESS, JAVA_INT));
-      var text = (MemorySegment) strerror.invokeExact(errno);
+    var flags = Long.parseLong(arguments[3]);
+    var errno =
+        -Libc.attempt("mount", arguments[0], arguments[1], arguments[2], flags, arguments[4]);
+    if (errno != 0) {
       IO.println(
           errno == NO_SUCH_TYPE
               ? "the node's kernel has no file system " + arguments[2]
-              : text.reinterpret(Long.MAX_VALUE).getString(0) + "; dmesg may tell more");
+              : Libc.describe(errno) + "; dmesg may tell more");
       Runtime.getRuntime().exit(1);
     }
   }

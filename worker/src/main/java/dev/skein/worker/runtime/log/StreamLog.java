@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.host.libc.Linux;
+import dev.skein.host.file.Holes;
+import dev.skein.host.libc.CallFailed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -129,8 +130,7 @@ final class StreamLog {
   }
 
   private void drop(long size) throws IOException {
-    var linux = Linux.available();
-    if (linux.isPresent() && size <= MAX_LOGICAL_BYTES) {
+    if (size <= MAX_LOGICAL_BYTES) {
       held.entrySet().removeIf(hold -> size - hold.getKey().get() > hold.getValue());
       var due = lineStart(size - policy.keptBytes(), size);
       var newHead = held.keySet().stream().mapToLong(AtomicLong::get).reduce(due, Math::min);
@@ -139,11 +139,11 @@ final class StreamLog {
         return;
       }
       try {
-        linux.get().punchHole(file, 0, newHead);
+        Holes.punch(file, newHead);
         index.moveHead(newHead);
         rewrites++;
         return;
-      } catch (Linux.CallFailed e) {
+      } catch (CallFailed e) {
         LOG.warn("{}: truncating the log, as its file system cannot drop its head", file, e);
       }
     }

@@ -6,7 +6,6 @@ import dev.skein.host.cgroup.Feature;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.SetAside;
-import dev.skein.host.libc.Linux;
 import dev.skein.host.process.Priority;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessWatcher;
@@ -142,13 +141,7 @@ public final class ProcessRuntime implements TaskRuntime {
     var features = new ArrayList<>(containment.features());
     features.add(userFeature());
     features.add(new Feature(Feature.EXIT_NOTICE, true, watcher.description()));
-    features.add(
-        new Feature(
-            Feature.LOG_ROTATION,
-            true,
-            Linux.available().isPresent()
-                ? "the oldest part is dropped"
-                : "by truncation: this JVM was not given native access"));
+    features.add(new Feature(Feature.LOG_ROTATION, true, "the oldest part is dropped"));
     return new RuntimeDescription(NAME, features);
   }
 

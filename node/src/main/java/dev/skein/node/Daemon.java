@@ -59,7 +59,7 @@ public final class Daemon implements AutoCloseable {
             new ApiServer(
                 tls == null ? config : config.withTls(tls),
                 control,
-                node,
+                node.requests(),
                 node.monitor(),
                 SystemClock.WALL,
                 random);
@@ -78,7 +78,7 @@ public final class Daemon implements AutoCloseable {
 
   /// The node as the API uses it.
   public LocalNode node() {
-    return node;
+    return node.requests();
   }
 
   /// Stops the node's tasks because the machine shuts down, and waits until they have ended.

@@ -1,12 +1,9 @@
 package dev.skein.node;
 
 import dev.skein.api.backend.LocalNode;
-import dev.skein.api.http.ApiException;
-import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.model.AuditLog;
 import dev.skein.node.address.AddressCheck;
 import dev.skein.node.address.AddressWatch;
-import dev.skein.node.certificate.Autolock;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.DamagedNode;
 import dev.skein.node.identity.Identity;
@@ -22,52 +19,30 @@ import dev.skein.node.swarm.SwarmFounder;
 import dev.skein.node.swarm.SwarmJoiner;
 import dev.skein.node.swarm.SwarmLeaver;
 import dev.skein.proto.v1.InitRequest;
-import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.LocalNodeState;
-import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.proto.v1.RestoreRequest;
-import dev.skein.state.Backup;
-import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.NewerStateException;
 import dev.skein.state.ratis.RaftStorageException;
-import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.BindException;
 import java.nio.file.Files;
 import java.security.KeyPair;
 import java.security.SecureRandom;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes this node into a swarm, through role changes and out again, one step at a time on one
-/// thread.
-final class NodeLifecycle implements LocalNode, AutoCloseable {
+/// What this node is: alone, locked or a member. It restores that at the start, and follows changes
+/// of role and address. Methods that change the node run on the [LifecycleThread].
+final class NodeLifecycle implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(NodeLifecycle.class);
 
-  private static final String ALREADY =
-      "This node is already part of a swarm. Use \"skein swarm leave\" to leave this swarm and join"
-          + " another one.";
-  private static final String LOCKED = "this manager is locked: run \"skein swarm unlock\" first";
-  private static final String LATE =
-      "Timeout was reached before node joined. The attempt to join the swarm will continue in the"
-          + " background. Use the \"skein info\" command to see the current swarm status of your"
-          + " node. Last error: ";
-  private static final int CLOSE_SECONDS = 5;
-
-  private static final long RETRY_MS = 500;
+  private static final Duration RETRY = Duration.ofMillis(500);
 
   private final DaemonOptions options;
   private final DaemonFiles files;
@@ -78,14 +53,11 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
   private final Runnable die;
   private final NodeMonitor monitor;
   private final Standalone standalone;
-  private final ExecutorService thread =
-      Executors.newSingleThreadExecutor(
-          Thread.ofPlatform().daemon().name("node-lifecycle").factory());
+  private final NodeRequests requests;
+  private final LifecycleThread thread = new LifecycleThread();
   private volatile @Nullable Member member;
   private volatile LocalNodeState state = LocalNodeState.LOCAL_NODE_STATE_INACTIVE;
   private volatile String error = "";
-  // Keys of a failed join whose answer may have been lost. Lifecycle thread only.
-  private @Nullable KeyPair joining;
   // Whether a retry of #follow is scheduled. Lifecycle thread only.
   private boolean retrying;
 
@@ -106,8 +78,19 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     this.random = random;
     this.die = die;
     standalone = new Standalone(files, workers, random);
+    requests = new NodeRequests(this, thread, files, workers);
     monitor = new NodeMonitor(this, audit, options, version);
-    Thread.ofVirtual().name("address-watch").start(this::watchAddresses);
+    Thread.ofVirtual()
+        .name("address-watch")
+        .start(() -> thread.repeat(AddressWatch.PERIOD, this::followAddress, this::couldNotMove));
+  }
+
+  LocalNode requests() {
+    return requests;
+  }
+
+  Standalone standalone() {
+    return standalone;
   }
 
   NodeMonitor monitor() {
@@ -195,8 +178,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     }
   }
 
-  @Override
-  public LocalNodeInfo info() {
+  LocalNodeInfo info() {
     var info = LocalNodeInfo.newBuilder().setLocalNodeState(state).setError(error);
     var present = member;
     if (present != null) {
@@ -214,86 +196,24 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     return info.build();
   }
 
-  @Override
-  public NodeDescription description() {
-    var present = member;
-    return present == null ? workers.description() : present.description();
-  }
-
-  @Override
-  public @Nullable ClusterState replica() {
-    var present = member;
-    var manager = present == null ? null : present.manager().running();
-    return manager == null ? null : manager.store().state();
-  }
-
-  @Override
-  public @Nullable Channel local() {
-    var present = member;
-    return present == null ? standalone.local() : present.local();
-  }
-
-  @Override
-  public Channel requireLocal() {
-    if (local() == null) {
-      try {
-        onThread(this::startAlone);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
-    }
-    return LocalNode.super.requireLocal();
-  }
-
-  private String startAlone() throws IOException {
-    if (isLocked()) {
-      throw new ApiException(503, LOCKED);
-    }
-    if (member == null && !Files.exists(files.record())) {
-      standalone.start();
-    }
-    return "";
-  }
-
   /// Null outside a swarm, and while locked.
   @Nullable Member member() {
     return member;
   }
 
-  @Override
-  public Doctor support() {
-    return monitor.doctor();
-  }
-
-  // ---- init
-
-  @Override
-  public String init(InitRequest request) throws InterruptedException {
-    return onThread(
-        () -> {
-          Member founded;
-          if (request.getForceNewCluster()) {
-            founded = foundAgain(request);
-            activate(founded);
-          } else {
-            requireInactive();
-            founded = founder().found(request);
-            activateNew(founded, () -> {});
-          }
-          return founded.record().getNodeId();
-        });
-  }
-
-  private SwarmFounder founder() {
+  SwarmFounder founder() {
     return new SwarmFounder(files, workers, this::newMember, random);
   }
 
-  private Member foundAgain(InitRequest request) throws Exception {
-    if (isLocked()) {
-      throw new ApiException(503, LOCKED);
-    }
+  SwarmJoiner joiner(KeyPair keys) {
+    return new SwarmJoiner(files, options.hostname(), keys, this::newMember);
+  }
+
+  /// Makes this node the only manager of its swarm.
+  Member foundAgain(InitRequest request) throws Exception {
+    Member founded;
     try {
-      return founder().foundAgain(request, this::deactivate);
+      founded = founder().foundAgain(request, this::deactivate);
     } catch (Exception e) {
       if (member == null && Files.exists(files.record())) {
         LOG.warn("no new cluster was made; this node goes on as it was");
@@ -301,111 +221,27 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       }
       throw e;
     }
+    activate(founded);
+    return founded;
   }
 
-  // ---- join
-
-  @Override
-  public void join(JoinRequest request) throws InterruptedException {
-    onThread(
-        () -> {
-          requireInactive();
-          var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
-          joining = keys;
-          var joined =
-              new SwarmJoiner(files, options.hostname(), keys, this::newMember).join(request);
-          activateNew(joined.member(), joined.member()::withdraw);
-          joining = null;
-          if (!joined.late().isEmpty()) {
-            error = joined.late();
-            retryFollow();
-            throw new ApiException(503, LATE + error);
-          }
-          return "";
-        });
+  void rejoin(String manager) throws Exception {
+    try {
+      SurvivingNodes.rejoin(files, manager, this::deactivate, random);
+    } finally {
+      if (member == null) {
+        resume();
+      }
+    }
   }
 
-  // ---- restore
-
-  @Override
-  public String restore(RestoreRequest request, Backup backup) throws InterruptedException {
-    return onThread(
-        () -> {
-          requireInactive();
-          var restored = founder().restore(request, backup);
-          activateNew(restored, () -> {});
-          LOG.info("restored the swarm from its backup of entry {}", backup.info().getIndex());
-          return restored.record().getNodeId();
-        });
-  }
-
-  @Override
-  public void rejoin(String manager) throws InterruptedException {
-    onThread(
-        () -> {
-          if (member == null) {
-            throw new ApiException(503, isLocked() ? LOCKED : "This node is not part of a swarm");
-          }
-          try {
-            SurvivingNodes.rejoin(files, manager, this::deactivate, random);
-          } finally {
-            if (member == null) {
-              resume();
-            }
-          }
-          return "";
-        });
-  }
-
-  // ---- leave
-
-  @Override
-  public void leave(boolean force) throws InterruptedException {
-    onThread(
-        () -> {
-          if (isLocked()) {
-            leaver().leaveLocked(force);
-            deactivate();
-          } else {
-            var leaving = member;
-            if (leaving == null) {
-              throw new ApiException(503, "This node is not part of a swarm");
-            }
-            leaver().leave(leaving, force, this::deactivate);
-          }
-          standalone.resume();
-          return "";
-        });
-  }
-
-  private SwarmLeaver leaver() {
+  SwarmLeaver leaver() {
     return new SwarmLeaver(files, this::newMember);
   }
 
-  // ---- autolock
-
-  private boolean isLocked() {
+  boolean isLocked() {
     return state == LocalNodeState.LOCAL_NODE_STATE_LOCKED;
   }
-
-  @Override
-  public void unlock(String key) throws InterruptedException {
-    onThread(
-        () -> {
-          if (isLocked()) {
-            Autolock.unlock(files.identityStore(), key);
-            resume();
-          }
-          return "";
-        });
-  }
-
-  @Override
-  public void awaitUnlockKey(String key) {
-    Autolock.await(files.identityStore(), key);
-  }
-
-  // ---- roles
 
   private void follow() {
     var present = member;
@@ -420,55 +256,35 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       if (!reason.equals(error)) {
         LOG.warn("{}; it is tried again and again", reason);
       }
-      error = reason;
-      retryFollow();
+      retryFollow(reason);
     }
   }
 
-  private void retryFollow() {
-    if (retrying) {
-      return;
-    }
-    retrying = true;
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            if (!thread.awaitTermination(RETRY_MS, TimeUnit.MILLISECONDS)) {
-              thread.execute(
-                  () -> {
-                    retrying = false;
-                    follow();
-                  });
-            }
-          } catch (InterruptedException | RejectedExecutionException e) {
-            LOG.debug("closing", e);
-          }
-        });
-  }
-
-  // ---- addresses
-
-  private void watchAddresses() {
-    try {
-      while (!thread.awaitTermination(AddressWatch.PERIOD.toMillis(), TimeUnit.MILLISECONDS)) {
-        thread.submit(this::followAddress).get();
-      }
-    } catch (InterruptedException | RejectedExecutionException e) {
-      LOG.debug("closing", e);
-    } catch (ExecutionException e) {
-      if (!thread.isShutdown()) {
-        // The next daemon tries again.
-        LOG.error("this daemon ends, as it could not move to its new address", e.getCause());
-        die.run();
-      }
+  /// Shows why the node does not have its role yet, and tries again soon.
+  void retryFollow(String reason) {
+    error = reason;
+    if (!retrying) {
+      retrying = true;
+      thread.later(
+          RETRY,
+          () -> {
+            retrying = false;
+            follow();
+          });
     }
   }
 
-  private String followAddress() throws Exception {
+  private void couldNotMove(Throwable cause) {
+    // The next daemon tries again.
+    LOG.error("this daemon ends, as it could not move to its new address", cause);
+    die.run();
+  }
+
+  private void followAddress() throws Exception {
     var present = member;
     var moved = present == null ? null : present.checkAddresses();
     if (present == null || moved == null) {
-      return "";
+      return;
     }
     if (moved.getRaftId().isEmpty()
         || moved.getAdvertiseHost().equals(present.record().getAdvertiseHost())) {
@@ -476,10 +292,9 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
       files.writeRecord(moved);
       resume();
     } else {
-      activate(foundAgain(AddressWatch.request(moved)));
+      foundAgain(AddressWatch.request(moved));
     }
     LOG.info("this node has moved to {}", String.join(" and ", AddressCheck.addresses(moved)));
-    return "";
   }
 
   private final class Events implements Member.Owner {
@@ -490,7 +305,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
 
     @Override
     public Doctor doctor() {
-      return support();
+      return monitor.doctor();
     }
 
     @Override
@@ -511,15 +326,13 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     }
   }
 
-  // ----
-
   private Member newMember(NodeRecord record, Identity identity) {
     return new Member(files, record, identity, new Events(), control, workers, random);
   }
 
   /// Activates a member that was made just now. If this machine can't run a worker, nothing of the
   /// member is kept: its manager would hold the ports that the next attempt needs.
-  private void activateNew(Member made, Runnable withdraw) throws IOException {
+  void activateNew(Member made, Runnable withdraw) throws IOException {
     try {
       standalone.handOver();
       activate(made);
@@ -539,7 +352,7 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     error = "";
   }
 
-  private void deactivate() {
+  void deactivate() {
     workers.names().close();
     var present = member;
     member = null;
@@ -550,41 +363,10 @@ final class NodeLifecycle implements LocalNode, AutoCloseable {
     }
   }
 
-  private void requireInactive() {
-    if (member != null || isLocked()) {
-      throw new ApiException(503, ALREADY);
-    }
-  }
-
-  private String onThread(Callable<String> step) throws InterruptedException {
-    try {
-      return thread.submit(step).get();
-    } catch (ExecutionException e) {
-      throw switch (e.getCause()) {
-        case ApiException known -> known;
-        case ExecutionException inner when inner.getCause() != null ->
-            new ApiException(500, String.valueOf(inner.getCause().getMessage()));
-        case TimeoutException late ->
-            new ApiException(500, "the first manager did not become the leader in time");
-        case IOException known -> new ApiException(500, String.valueOf(known.getMessage()));
-        case StatusRuntimeException known ->
-            new ApiException(500, String.valueOf(known.getStatus().getDescription()));
-        case null, default -> new IllegalStateException(e.getCause());
-      };
-    }
-  }
-
   /// Stops this node. Tasks keep running; the next daemon takes them over.
   @Override
   public void close() {
-    thread.shutdown();
-    try {
-      if (!thread.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
-        thread.shutdownNow();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    thread.stop();
     deactivate();
     standalone.stop();
   }

@@ -62,7 +62,7 @@ final class NodeMonitor implements Monitor {
       doctor.compareAndSet(
           null,
           new Doctor(
-              node,
+              node.requests(),
               this,
               options.hostname(),
               options.dataRoot(),

@@ -1,0 +1,204 @@
+package dev.skein.node;
+
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiException;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.node.certificate.Autolock;
+import dev.skein.node.directory.DaemonFiles;
+import dev.skein.node.member.LocalWorkers;
+import dev.skein.node.member.Member;
+import dev.skein.node.support.Doctor;
+import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.JoinRequest;
+import dev.skein.proto.v1.LocalNodeInfo;
+import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.state.Backup;
+import dev.skein.state.ClusterState;
+import io.grpc.Channel;
+import java.nio.file.Files;
+import java.security.KeyPair;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// What users ask of this node through the API. Each change is a step of the [NodeLifecycle].
+final class NodeRequests implements LocalNode {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeRequests.class);
+  private static final String OUTSIDE = "This node is not part of a swarm";
+  private static final String ALREADY =
+      "This node is already part of a swarm. Use \"skein swarm leave\" to leave this swarm and join"
+          + " another one.";
+  private static final String LOCKED = "this manager is locked: run \"skein swarm unlock\" first";
+  private static final String LATE =
+      "Timeout was reached before node joined. The attempt to join the swarm will continue in the"
+          + " background. Use the \"skein info\" command to see the current swarm status of your"
+          + " node. Last error: ";
+
+  private final NodeLifecycle node;
+  private final LifecycleThread thread;
+  private final DaemonFiles files;
+  private final LocalWorkers workers;
+
+  // Keys of a failed join whose answer may have been lost. Lifecycle thread only.
+  private @Nullable KeyPair joining;
+
+  NodeRequests(
+      NodeLifecycle node, LifecycleThread thread, DaemonFiles files, LocalWorkers workers) {
+    this.node = node;
+    this.thread = thread;
+    this.files = files;
+    this.workers = workers;
+  }
+
+  @Override
+  public LocalNodeInfo info() {
+    return node.info();
+  }
+
+  @Override
+  public NodeDescription description() {
+    var present = node.member();
+    return present == null ? workers.description() : present.description();
+  }
+
+  @Override
+  public @Nullable ClusterState replica() {
+    var present = node.member();
+    var manager = present == null ? null : present.manager().running();
+    return manager == null ? null : manager.store().state();
+  }
+
+  @Override
+  public Doctor support() {
+    return node.monitor().doctor();
+  }
+
+  @Override
+  public @Nullable Channel local() {
+    var present = node.member();
+    return present == null ? node.standalone().local() : present.local();
+  }
+
+  @Override
+  public Channel requireLocal() {
+    if (local() == null) {
+      try {
+        thread.run(
+            () -> {
+              requireUnlocked();
+              if (node.member() == null && !Files.exists(files.record())) {
+                node.standalone().start();
+              }
+            });
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+    return LocalNode.super.requireLocal();
+  }
+
+  @Override
+  public String init(InitRequest request) throws InterruptedException {
+    return thread.call(
+        () -> {
+          if (request.getForceNewCluster()) {
+            requireUnlocked();
+            return node.foundAgain(request).record().getNodeId();
+          }
+          requireInactive();
+          var founded = node.founder().found(request);
+          node.activateNew(founded, () -> {});
+          return founded.record().getNodeId();
+        });
+  }
+
+  @Override
+  public void join(JoinRequest request) throws InterruptedException {
+    thread.run(
+        () -> {
+          requireInactive();
+          var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
+          joining = keys;
+          var joined = node.joiner(keys).join(request);
+          node.activateNew(joined.member(), joined.member()::withdraw);
+          joining = null;
+          if (!joined.late().isEmpty()) {
+            node.retryFollow(joined.late());
+            throw new ApiException(503, LATE + joined.late());
+          }
+        });
+  }
+
+  @Override
+  public String restore(RestoreRequest request, Backup backup) throws InterruptedException {
+    return thread.call(
+        () -> {
+          requireInactive();
+          var restored = node.founder().restore(request, backup);
+          node.activateNew(restored, () -> {});
+          LOG.info("restored the swarm from its backup of entry {}", backup.info().getIndex());
+          return restored.record().getNodeId();
+        });
+  }
+
+  @Override
+  public void rejoin(String manager) throws InterruptedException {
+    thread.run(
+        () -> {
+          requireUnlocked();
+          requireMember();
+          node.rejoin(manager);
+        });
+  }
+
+  @Override
+  public void leave(boolean force) throws InterruptedException {
+    thread.run(
+        () -> {
+          if (node.isLocked()) {
+            node.leaver().leaveLocked(force);
+            node.deactivate();
+          } else {
+            node.leaver().leave(requireMember(), force, node::deactivate);
+          }
+          node.standalone().resume();
+        });
+  }
+
+  @Override
+  public void unlock(String key) throws InterruptedException {
+    thread.run(
+        () -> {
+          if (node.isLocked()) {
+            Autolock.unlock(files.identityStore(), key);
+            node.resume();
+          }
+        });
+  }
+
+  @Override
+  public void awaitUnlockKey(String key) {
+    Autolock.await(files.identityStore(), key);
+  }
+
+  private Member requireMember() {
+    var member = node.member();
+    if (member == null) {
+      throw new ApiException(503, OUTSIDE);
+    }
+    return member;
+  }
+
+  private void requireUnlocked() {
+    if (node.isLocked()) {
+      throw new ApiException(503, LOCKED);
+    }
+  }
+
+  private void requireInactive() {
+    if (node.member() != null || node.isLocked()) {
+      throw new ApiException(503, ALREADY);
+    }
+  }
+}

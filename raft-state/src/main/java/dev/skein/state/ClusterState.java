@@ -27,15 +27,15 @@ public final class ClusterState {
   private final long index;
   // In the order of the kinds' numbers.
   private final ObjectTable<?>[] tables;
-  private final TaskIndex serviceTasks;
-  private final TaskIndex nodeTasks;
+  private final TaskIndex<Task> serviceTasks;
+  private final TaskIndex<TaskIndex.Ref> nodeTasks;
   private final PersistentMap<String> claims;
 
   ClusterState(
       long index,
       ObjectTable<?>[] tables,
-      TaskIndex serviceTasks,
-      TaskIndex nodeTasks,
+      TaskIndex<Task> serviceTasks,
+      TaskIndex<TaskIndex.Ref> nodeTasks,
       PersistentMap<String> claims) {
     this.index = index;
     this.tables = tables;
@@ -107,8 +107,7 @@ public final class ClusterState {
 
   /// In the order of slots, then ids.
   public Collection<Task> tasksOfService(String serviceId) {
-    return new View<>(
-        () -> tasks(serviceTasks.group(serviceId)), () -> serviceTasks.count(serviceId));
+    return new View<>(() -> serviceTasks.group(serviceId), () -> serviceTasks.count(serviceId));
   }
 
   public int taskCountOfService(String serviceId) {
@@ -138,7 +137,7 @@ public final class ClusterState {
   /// All tasks, old ones included, of one service on one node; by id.
   public Collection<Task> tasksOfServiceOnNode(String serviceId, String nodeId) {
     var from = new TaskIndex.Ref(serviceId, 0, "");
-    return list(nodeTasks.group(nodeId, from, ref -> ref.serviceId().equals(serviceId)));
+    return list(tasks(nodeTasks.group(nodeId, from, ref -> ref.serviceId().equals(serviceId))));
   }
 
   /// The state after one more log entry, with the outcome of each change set. Sets are applied in
@@ -168,21 +167,19 @@ public final class ClusterState {
     return tables;
   }
 
-  TaskIndex serviceTasks() {
+  TaskIndex<Task> serviceTasks() {
     return serviceTasks;
   }
 
-  TaskIndex nodeTasks() {
+  TaskIndex<TaskIndex.Ref> nodeTasks() {
     return nodeTasks;
   }
 
   /// A list, as only few tasks share a slot or belong to a service on one node. Planners visit all
   /// of them, and a list is walked several times as fast as a view.
-  private List<Task> list(Iterator<TaskIndex.Ref> refs) {
+  private static List<Task> list(Iterator<Task> tasks) {
     var list = new ArrayList<Task>(4);
-    while (refs.hasNext()) {
-      list.add(indexed(refs.next()));
-    }
+    tasks.forEachRemaining(list::add);
     return Collections.unmodifiableList(list);
   }
 

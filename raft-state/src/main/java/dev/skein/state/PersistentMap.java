@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// Keys and values are never null. Keys are compared as [String#compareTo] does.
 public final class PersistentMap<V> {
   private static final PersistentMap<?> EMPTY =
-      new PersistentMap<>(SortedTree.<String, Object>empty(String::compareTo));
+      new PersistentMap<>(SortedTree.<String, Object>empty(KeyOrder.TEXT));
 
   private final SortedTree<String, V> tree;
 

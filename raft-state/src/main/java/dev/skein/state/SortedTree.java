@@ -1,20 +1,20 @@
 package dev.skein.state;
 
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// A persistent B+tree: immutable, sorted by a comparator, sharing all untouched nodes with the
+/// A persistent B+tree: immutable, sorted by its keys, sharing all untouched nodes with the
 /// tree it was edited from.
 ///
 /// Leaves and branches are the same [Node]: parallel arrays of keys and slots, where a slot is a
 /// value in a leaf and a child in a branch. In a branch, `keys[i]` is a lower bound of everything
 /// under `slots[i]` and greater than everything under `slots[i - 1]`. Nodes are wide and their
-/// arrays are cut to size, which keeps the heap per entry near that of two references.
+/// arrays are cut to size, which keeps the heap per entry near that of two references and
+/// the [abbreviation][KeyOrder#abbreviate] of the key.
 ///
 /// Edits go through an [Editor], which owns the nodes it has made: a batch of edits copies each
 /// node once, not once per edit (like Clojure's transients, by Bagwell and Hickey). A tree is safe
@@ -27,20 +27,20 @@ final class SortedTree<K, V> {
   /// A node with fewer entries after a removal is joined with a neighbour.
   static final int MIN_FILL = WIDTH / 4;
 
-  private final Comparator<? super K> order;
+  private final KeyOrder<K> order;
   private final Node<K, V> root;
   // Levels of branches above the leaves.
   private final int height;
   private final int size;
 
-  private SortedTree(Comparator<? super K> order, Node<K, V> root, int height, int size) {
+  private SortedTree(KeyOrder<K> order, Node<K, V> root, int height, int size) {
     this.order = order;
     this.root = root;
     this.height = height;
     this.size = size;
   }
 
-  static <K, V> SortedTree<K, V> empty(Comparator<? super K> order) {
+  static <K, V> SortedTree<K, V> empty(KeyOrder<K> order) {
     return new SortedTree<>(order, Node.empty(), 0, 0);
   }
 
@@ -66,51 +66,63 @@ final class SortedTree<K, V> {
     return new Cursor<>(root, height, from, order);
   }
 
-  private static <K, V> @Nullable V find(
-      Node<K, V> root, int height, K key, Comparator<? super K> order) {
-    var leaf = leafOf(root, height, key, order);
-    var i = search(leaf, key, order);
-    return i < 0 ? null : leaf.value(i);
-  }
-
-  private static <K, V> Node<K, V> leafOf(
-      Node<K, V> root, int height, K key, Comparator<? super K> order) {
+  private static <K, V> @Nullable V find(Node<K, V> root, int height, K key, KeyOrder<K> order) {
+    var abbreviation = order.abbreviate(key);
     var node = root;
     for (var level = height; level > 0; level--) {
-      node = node.child(childFor(node, key, order));
+      node = node.child(childAt(search(node, key, abbreviation, order)));
     }
-    return node;
+    var i = search(node, key, abbreviation, order);
+    return i < 0 ? null : node.value(i);
   }
 
-  /// The index of the child that would hold `key`.
-  private static <K, V> int childFor(Node<K, V> branch, K key, Comparator<? super K> order) {
-    var i = search(branch, key, order);
-    return i >= 0 ? i : Math.max(0, -i - 2);
+  /// The index of the child that would hold a key, from the search for it in the branch.
+  private static int childAt(int found) {
+    return found >= 0 ? found : Math.max(0, -found - 2);
+  }
+
+  private static <K, V> int search(Node<K, V> node, K key, KeyOrder<K> order) {
+    return search(node, key, order.abbreviate(key), order);
   }
 
   /// As [Arrays#binarySearch]: the index of the key, or -(insertion point) - 1.
-  private static <K, V> int search(Node<K, V> node, K key, Comparator<? super K> order) {
-    @SuppressWarnings("unchecked") // Only keys of this type are ever put in.
-    var keys = (K[]) node.keys;
-    return Arrays.binarySearch(keys, key, order);
+  private static <K, V> int search(Node<K, V> node, K key, int wanted, KeyOrder<K> order) {
+    var abbreviations = node.abbreviations;
+    var low = 0;
+    var high = abbreviations.length - 1;
+    while (low <= high) {
+      var i = (low + high) >>> 1;
+      var found = abbreviations[i];
+      var sign = found == wanted ? order.compare(node.key(i), key) : found < wanted ? -1 : 1;
+      if (sign == 0) {
+        return i;
+      } else if (sign < 0) {
+        low = i + 1;
+      } else {
+        high = i - 1;
+      }
+    }
+    return -low - 1;
   }
 
   /// Identifies the editor that may change a node in place.
   private static final class Owner {}
 
-  /// A leaf or a branch. The array `keys` is never written once it is in a node, so copies of a
-  /// node share it; `slots` belongs to the node's owner alone.
+  /// A leaf or a branch. The arrays of keys and abbreviations are never written once they are in a
+  /// node, so copies of a node share them; `slots` belongs to the node's owner alone.
   private static final class Node<K, V> {
     private static final Node<?, ?> EMPTY =
-        new Node<Object, Object>(null, new Object[0], new Object[0]);
+        new Node<Object, Object>(null, new Object[0], new int[0], new Object[0]);
 
     final @Nullable Owner owner;
     Object[] keys;
+    int[] abbreviations;
     Object[] slots;
 
-    Node(@Nullable Owner owner, Object[] keys, Object[] slots) {
+    Node(@Nullable Owner owner, Object[] keys, int[] abbreviations, Object[] slots) {
       this.owner = owner;
       this.keys = keys;
+      this.abbreviations = abbreviations;
       this.slots = slots;
     }
 
@@ -138,19 +150,32 @@ final class SortedTree<K, V> {
       return (Node<K, V>) slots[i];
     }
 
-    void insert(int i, K key, Object slot) {
+    void insert(int i, K key, int abbreviation, Object slot) {
+      var more = Arrays.copyOf(abbreviations, length() + 1);
+      System.arraycopy(abbreviations, i, more, i + 1, length() - i);
+      more[i] = abbreviation;
+      abbreviations = more;
       keys = inserted(keys, i, key);
       slots = inserted(slots, i, slot);
     }
 
+    void insertChild(int i, Node<K, V> child) {
+      insert(i, child.key(0), child.abbreviations[0], child);
+    }
+
     void remove(int i) {
+      var fewer = Arrays.copyOf(abbreviations, length() - 1);
+      System.arraycopy(abbreviations, i + 1, fewer, i, fewer.length - i);
+      abbreviations = fewer;
       keys = removed(keys, i);
       slots = removed(slots, i);
     }
 
-    void lowerBound(K key) {
+    void lowerBound(K key, int abbreviation) {
       keys = keys.clone();
       keys[0] = key;
+      abbreviations = abbreviations.clone();
+      abbreviations[0] = abbreviation;
     }
 
     /// Cuts this node to its first `at` entries and returns the rest as a new node.
@@ -159,15 +184,19 @@ final class SortedTree<K, V> {
           new Node<K, V>(
               owner,
               Arrays.copyOfRange(keys, at, keys.length),
+              Arrays.copyOfRange(abbreviations, at, keys.length),
               Arrays.copyOfRange(slots, at, slots.length));
       keys = Arrays.copyOf(keys, at);
+      abbreviations = Arrays.copyOf(abbreviations, at);
       slots = Arrays.copyOf(slots, at);
       return right;
     }
 
     static <K, V> Node<K, V> joined(Owner owner, Node<K, V> left, Node<K, V> right) {
+      var both = Arrays.copyOf(left.abbreviations, left.length() + right.length());
+      System.arraycopy(right.abbreviations, 0, both, left.length(), right.length());
       return new Node<>(
-          owner, concatenated(left.keys, right.keys), concatenated(left.slots, right.slots));
+          owner, concatenated(left.keys, right.keys), both, concatenated(left.slots, right.slots));
     }
 
     private static Object[] inserted(Object[] array, int i, Object element) {
@@ -194,7 +223,7 @@ final class SortedTree<K, V> {
 
   /// A batch of edits, invisible to other holders of the tree. Owned by one thread.
   static final class Editor<K, V> {
-    private final Comparator<? super K> order;
+    private final KeyOrder<K> order;
     // The tree to return while nothing has changed since.
     private SortedTree<K, V> unchanged;
     private Owner owner = new Owner();
@@ -220,6 +249,12 @@ final class SortedTree<K, V> {
       return find(root, height, key, order);
     }
 
+    /// The tree's own instance of an equal key; `key` if it has none.
+    K canonical(K key) {
+      var cursor = new Cursor<>(root, height, key, order);
+      return cursor.advance() && order.compare(cursor.key(), key) == 0 ? cursor.key() : key;
+    }
+
     /// The edited tree; the same instance if nothing changed. Later edits do not affect it.
     SortedTree<K, V> toTree() {
       if (root != unchanged.root) {
@@ -235,9 +270,10 @@ final class SortedTree<K, V> {
       replaced = null;
       var right = put(root, height, key, value);
       if (right != null) {
-        root =
-            new Node<>(
-                owner, new Object[] {root.keys[0], right.keys[0]}, new Object[] {root, right});
+        var left = root;
+        root = owned(Node.empty());
+        root.insertChild(0, left);
+        root.insertChild(1, right);
         height++;
       }
       return replaced;
@@ -264,7 +300,9 @@ final class SortedTree<K, V> {
     }
 
     private Node<K, V> owned(Node<K, V> node) {
-      return node.owner == owner ? node : new Node<>(owner, node.keys, node.slots.clone());
+      return node.owner == owner
+          ? node
+          : new Node<>(owner, node.keys, node.abbreviations, node.slots.clone());
     }
 
     private Node<K, V> ownedChild(Node<K, V> branch, int i) {
@@ -283,19 +321,19 @@ final class SortedTree<K, V> {
           return null;
         }
         i = -i - 1;
-        node.insert(i, key, value);
+        node.insert(i, key, order.abbreviate(key), value);
         size++;
       } else {
-        var at = i >= 0 ? i : Math.max(0, -i - 2);
+        var at = childAt(i);
         if (i == -1) {
-          node.lowerBound(key);
+          node.lowerBound(key, order.abbreviate(key));
         }
         var right = put(ownedChild(node, at), level - 1, key, value);
         if (right == null) {
           return null;
         }
         i = at + 1;
-        node.insert(i, right.key(0), right);
+        node.insertChild(i, right);
       }
       if (node.length() <= WIDTH) {
         return null;
@@ -310,7 +348,7 @@ final class SortedTree<K, V> {
         node.remove(search(node, key, order));
         return;
       }
-      var i = childFor(node, key, order);
+      var i = childAt(search(node, key, order));
       var child = ownedChild(node, i);
       remove(child, level - 1, key);
       if (child.length() < MIN_FILL) {
@@ -333,7 +371,7 @@ final class SortedTree<K, V> {
       branch.slots[left] = joined;
       if (joined.length() > WIDTH) {
         var right = joined.splitAt(joined.length() / 2);
-        branch.insert(left + 1, right.key(0), right);
+        branch.insertChild(left + 1, right);
       }
     }
   }
@@ -355,13 +393,13 @@ final class SortedTree<K, V> {
       at[leaf] = -1;
     }
 
-    private Cursor(Node<K, V> root, int height, K from, Comparator<? super K> order) {
+    private Cursor(Node<K, V> root, int height, K from, KeyOrder<K> order) {
       path = pathOf(height);
       at = new int[height + 1];
       leaf = height;
       path[0] = root;
       for (var depth = 0; depth < height; depth++) {
-        at[depth] = childFor(path[depth], from, order);
+        at[depth] = childAt(search(path[depth], from, order));
         path[depth + 1] = path[depth].child(at[depth]);
       }
       var i = search(path[leaf], from, order);

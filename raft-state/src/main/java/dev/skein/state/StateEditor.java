@@ -24,8 +24,8 @@ final class StateEditor {
 
   // In the order of the kinds' numbers.
   private final ObjectTable.Editor<?>[] tables;
-  private final TaskIndex.Editor serviceTasks;
-  private final TaskIndex.Editor nodeTasks;
+  private final TaskIndex.Editor<Task> serviceTasks;
+  private final TaskIndex.Editor<TaskIndex.Ref> nodeTasks;
   private final PersistentMap.Editor<String> claims;
   private final List<ObjectChange<?>> changes = new ArrayList<>();
 
@@ -248,30 +248,19 @@ final class StateEditor {
   }
 
   private void index(@Nullable Task before, @Nullable Task after) {
-    if (before != null && after != null) {
-      if (!before.getNodeId().equals(after.getNodeId())) {
-        leaveNode(before);
-        joinNode(after);
+    var from = before == null ? "" : before.getNodeId();
+    var to = after == null ? "" : after.getNodeId();
+    if (after != null) {
+      serviceTasks.put(after.getServiceId(), ref(after), after);
+      if (!to.isEmpty() && !to.equals(from)) {
+        var shared = serviceTasks.canonical(after.getServiceId(), ref(after));
+        nodeTasks.put(to, shared, shared);
       }
-    } else if (after != null) {
-      serviceTasks.add(after.getServiceId(), ref(after));
-      joinNode(after);
     } else if (before != null) {
-      leaveNode(before);
       serviceTasks.remove(before.getServiceId(), ref(before));
     }
-  }
-
-  private void joinNode(Task task) {
-    if (!task.getNodeId().isEmpty()) {
-      var shared = serviceTasks.canonical(task.getServiceId(), ref(task));
-      nodeTasks.add(task.getNodeId(), shared == null ? ref(task) : shared);
-    }
-  }
-
-  private void leaveNode(Task task) {
-    if (!task.getNodeId().isEmpty()) {
-      nodeTasks.remove(task.getNodeId(), ref(task));
+    if (before != null && !from.isEmpty() && !from.equals(to)) {
+      nodeTasks.remove(from, ref(before));
     }
   }
 

@@ -1,43 +1,60 @@
 package dev.skein.state;
 
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
-/// A persistent index of tasks, grouped by service or by node and sorted within each group. It
-/// holds ids, not tasks, so updating a task leaves it unchanged. The comparators are written out
-/// because comparator chains cost several times as much, and every slot lookup searches with one.
-final class TaskIndex {
+/// A persistent index of tasks, grouped by service or by node and sorted within each group.
+///
+/// @param <V> what the index holds for each task. That by service holds the tasks, because planners
+///     walk it all the time. That by node holds references, so updating a task leaves it unchanged.
+final class TaskIndex<V> {
   /// The parts of a task that never change. All indexes share one instance per task.
   record Ref(String serviceId, int slot, String taskId) {}
 
   /// Order within a service: by slot.
-  static final Comparator<Ref> BY_SLOT =
-      (a, b) -> a.slot != b.slot ? Integer.compare(a.slot, b.slot) : a.taskId.compareTo(b.taskId);
+  static final KeyOrder<Ref> BY_SLOT =
+      new KeyOrder<>() {
+        @Override
+        public int compare(Ref a, Ref b) {
+          return a.slot != b.slot ? Integer.compare(a.slot, b.slot) : a.taskId.compareTo(b.taskId);
+        }
 
-  /// Order within a node: by service.
-  static final Comparator<Ref> BY_SERVICE =
-      (a, b) -> {
-        var byService = a.serviceId.compareTo(b.serviceId);
-        return byService != 0 ? byService : a.taskId.compareTo(b.taskId);
+        @Override
+        public int abbreviate(Ref ref) {
+          return ref.slot;
+        }
       };
 
-  private final Comparator<Ref> order;
-  private final PersistentMap<SortedTree<Ref, Ref>> groups;
+  /// Order within a node: by service.
+  static final KeyOrder<Ref> BY_SERVICE =
+      new KeyOrder<>() {
+        @Override
+        public int compare(Ref a, Ref b) {
+          var byService = a.serviceId.compareTo(b.serviceId);
+          return byService != 0 ? byService : a.taskId.compareTo(b.taskId);
+        }
+
+        @Override
+        public int abbreviate(Ref ref) {
+          return KeyOrder.TEXT.abbreviate(ref.serviceId);
+        }
+      };
+
+  private final KeyOrder<Ref> order;
+  private final PersistentMap<SortedTree<Ref, V>> groups;
   private final int size;
 
-  private TaskIndex(Comparator<Ref> order, PersistentMap<SortedTree<Ref, Ref>> groups, int size) {
+  private TaskIndex(KeyOrder<Ref> order, PersistentMap<SortedTree<Ref, V>> groups, int size) {
     this.order = order;
     this.groups = groups;
     this.size = size;
   }
 
-  static TaskIndex empty(Comparator<Ref> order) {
-    return new TaskIndex(order, PersistentMap.empty(), 0);
+  static <V> TaskIndex<V> empty(KeyOrder<Ref> order) {
+    return new TaskIndex<>(order, PersistentMap.empty(), 0);
   }
 
   /// Tasks in all groups.
@@ -50,45 +67,45 @@ final class TaskIndex {
     return refs == null ? 0 : refs.size();
   }
 
-  Iterator<Ref> group(String group) {
+  Iterator<V> group(String group) {
     var refs = groups.get(group);
     return refs == null ? Collections.emptyIterator() : walk(refs.cursor(), ref -> true);
   }
 
   /// Starts at the first reference not before `from`, and ends at the first one not `included`.
-  Iterator<Ref> group(String group, Ref from, Predicate<Ref> included) {
+  Iterator<V> group(String group, Ref from, Predicate<Ref> included) {
     var refs = groups.get(group);
     return refs == null ? Collections.emptyIterator() : walk(refs.cursorFrom(from), included);
   }
 
-  Editor edit() {
-    return new Editor(this);
+  Editor<V> edit() {
+    return new Editor<>(this);
   }
 
-  private static Iterator<Ref> walk(SortedTree.Cursor<Ref, Ref> cursor, Predicate<Ref> included) {
-    return new SortedTree.CursorIterator<>(cursor, included, (ref, _) -> ref);
+  private Iterator<V> walk(SortedTree.Cursor<Ref, V> cursor, Predicate<Ref> included) {
+    return new SortedTree.CursorIterator<>(cursor, included, (_, value) -> value);
   }
 
   /// A batch of changes. Owned by one thread.
-  static final class Editor {
-    private final TaskIndex index;
-    private final Map<String, SortedTree.Editor<Ref, Ref>> open = new HashMap<>();
+  static final class Editor<V> {
+    private final TaskIndex<V> index;
+    private final Map<String, SortedTree.Editor<Ref, V>> open = new HashMap<>();
 
-    private Editor(TaskIndex index) {
+    private Editor(TaskIndex<V> index) {
       this.index = index;
     }
 
-    void add(String group, Ref ref) {
-      edited(group).put(ref, ref);
+    void put(String group, Ref ref, V value) {
+      edited(group).put(ref, value);
     }
 
     void remove(String group, Ref ref) {
       edited(group).remove(ref);
     }
 
-    /// The index's own instance of an equal reference, or null.
-    @Nullable Ref canonical(String group, Ref ref) {
-      return edited(group).get(ref);
+    /// The index's own instance of an equal reference; `ref` if it has none.
+    Ref canonical(String group, Ref ref) {
+      return edited(group).canonical(ref);
     }
 
     int count(String group) {
@@ -96,16 +113,16 @@ final class TaskIndex {
       return refs == null ? index.count(group) : refs.size();
     }
 
-    private SortedTree.Editor<Ref, Ref> edited(String group) {
+    private SortedTree.Editor<Ref, V> edited(String group) {
       return open.computeIfAbsent(
           group,
           key -> {
             var refs = index.groups.get(key);
-            return (refs == null ? SortedTree.<Ref, Ref>empty(index.order) : refs).edit();
+            return (refs == null ? SortedTree.<Ref, V>empty(index.order) : refs).edit();
           });
     }
 
-    TaskIndex toIndex() {
+    TaskIndex<V> toIndex() {
       if (open.isEmpty()) {
         return index;
       }
@@ -121,7 +138,7 @@ final class TaskIndex {
           groups.put(group, refs.toTree());
         }
       }
-      return new TaskIndex(index.order, groups.toMap(), size);
+      return new TaskIndex<>(index.order, groups.toMap(), size);
     }
   }
 }

@@ -43,6 +43,22 @@ class PersistentMapTest {
   }
 
   @Test
+  void keysOfAnyLengthAndCharactersHaveTheOrderOfStrings() {
+    var random = new Random(1);
+    var characters = new char[] {0, 'a', 0x7F, 0x80, 0xFE, 0xFF, 0x100, 0xFFFF};
+    var expected = new TreeMap<String, Integer>();
+    var map = PersistentMap.<Integer>empty();
+    for (var i = 0; i < 2_000; i++) {
+      var key = new StringBuilder();
+      random.ints(random.nextInt(7), 0, characters.length).forEach(c -> key.append(characters[c]));
+      expected.put(key.toString(), i);
+      map = map.with(key.toString(), i);
+    }
+    assertThat(List.copyOf(map.keys())).isEqualTo(List.copyOf(expected.keySet()));
+    assertThat(List.copyOf(map.values())).isEqualTo(List.copyOf(expected.values()));
+  }
+
+  @Test
   void anEditorLeavesWhatItReturnedAlone() {
     var editor = PersistentMap.<Integer>empty().edit();
     for (var i = 0; i < 1_000; i++) {

@@ -67,9 +67,9 @@ final class PlannedCluster {
     settle();
   }
 
-  private static Node node(int number) {
+  private Node node(int number) {
     return Node.newBuilder()
-        .setId("node-" + number)
+        .setId(ids.next())
         .setRole(NodeRole.NODE_ROLE_WORKER)
         .setSpec(
             NodeSpec.newBuilder()
@@ -109,7 +109,7 @@ final class PlannedCluster {
                       .setReplicated(ReplicatedMode.newBuilder().setReplicas(replicas)));
       changes.add(
           ChangeSets.create(
-              Service.newBuilder().setId(name).setSpec(spec).setSpecVersion(1).build()));
+              Service.newBuilder().setId(ids.next()).setSpec(spec).setSpecVersion(1).build()));
     }
     commitAll(changes);
   }

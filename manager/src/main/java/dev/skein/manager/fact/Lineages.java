@@ -4,21 +4,30 @@ import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.Map;
 
-/// The lineages of one state, each computed once for all planners. Owned by the planning thread.
+/// The lineages of the state being planned on, each computed once for all planners of a round.
+/// Owned by the planning thread.
 public final class Lineages {
-  private final ClusterState state;
+  // By the slot's place.
   private final Map<Slot, Lineage> known = new HashMap<>();
+  private ClusterState state = ClusterState.empty();
 
-  public Lineages(ClusterState state) {
-    this.state = state;
+  /// Moves on to a state in which only the places that were forgotten differ.
+  public Lineages in(ClusterState next) {
+    state = next;
+    return this;
   }
 
-  public boolean areOf(ClusterState other) {
-    return state == other;
+  public void forget(Slot slot) {
+    known.remove(slot.place());
   }
 
   /// The lineage of a slot.
   public Lineage of(Slot slot) {
-    return known.computeIfAbsent(slot, each -> Lineage.of(state, each));
+    var lineage = known.get(slot.place());
+    if (lineage == null) {
+      lineage = Lineage.of(state, slot.place());
+      known.put(slot.place(), lineage);
+    }
+    return slot.iteration() == 0 ? lineage : new Lineage(lineage.tasks(), slot.iteration());
   }
 }

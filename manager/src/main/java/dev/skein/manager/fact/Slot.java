@@ -2,6 +2,7 @@ package dev.skein.manager.fact;
 
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import org.jspecify.annotations.Nullable;
 
 /// A place that successive tasks fill: a numbered one of a replicated service, or a global
 /// service's on a node.
@@ -15,6 +16,9 @@ import dev.skein.state.ClusterState;
 /// @param iteration a job's iteration; 0 for other services
 public record Slot(String serviceId, int number, String nodeId, long iteration)
     implements Comparable<Slot> {
+  /// Keeps the hash codes of different services' slots apart: 2^32 divided by the golden ratio.
+  private static final int SPREAD = 0x9E3779B9;
+
   public static Slot of(Task task) {
     return new Slot(
         task.getServiceId(),
@@ -66,6 +70,22 @@ public record Slot(String serviceId, int number, String nodeId, long iteration)
   /// says why.
   public boolean isNowhere() {
     return isOfGlobalService() && nodeId.isEmpty();
+  }
+
+  // Written out: planners look up every slot several times, and the derived methods are slow
+  // without the optimizing compiler.
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof Slot slot
+        && number == slot.number
+        && iteration == slot.iteration
+        && serviceId.equals(slot.serviceId)
+        && nodeId.equals(slot.nodeId);
+  }
+
+  @Override
+  public int hashCode() {
+    return serviceId.hashCode() * SPREAD + nodeId.hashCode() + number + Long.hashCode(iteration);
   }
 
   @Override

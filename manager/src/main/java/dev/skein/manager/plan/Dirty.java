@@ -10,7 +10,6 @@ import dev.skein.state.ObjectChange;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// The keys that may have changed, in the order first marked. Not thread-safe.
 public final class Dirty {
@@ -21,8 +20,7 @@ public final class Dirty {
   private boolean cluster;
   private boolean superseded;
   private boolean everything;
-  // Shared by a round's planners until one of them changes the state.
-  private @Nullable Lineages lineages;
+  private final Lineages lineages = new Lineages();
 
   /// Marks everything in the state: for a new leader, or after missed commits.
   public static Dirty everythingIn(ClusterState state) {
@@ -43,13 +41,13 @@ public final class Dirty {
 
   /// Marks the keys that a change affects.
   public void mark(ObjectChange<?> change) {
-    if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
-      if (before != null) {
+    if (change.of(Kinds.TASK) instanceof ObjectChange<Task> ofTask) {
+      var before = ofTask.before();
+      // A task keeps its slot, unless it is a global service's and gets a node.
+      if (before != null && before.getSlot() == 0) {
         mark(before);
       }
-      if (after != null) {
-        mark(after);
-      }
+      mark(ofTask.object());
     } else if (change.is(Kinds.SERVICE)) {
       services.add(change.id());
     } else if (change.is(Kinds.NODE)) {
@@ -70,8 +68,10 @@ public final class Dirty {
   }
 
   private void mark(Task task) {
+    var slot = Slot.of(task);
     tasks.add(task.getId());
-    slots.add(Slot.of(task));
+    slots.add(slot);
+    lineages.forget(slot);
   }
 
   public boolean isClean() {
@@ -137,13 +137,9 @@ public final class Dirty {
     slots.addAll(chosen);
   }
 
-  /// The lineages of the state being planned on.
+  /// The lineages of the state being planned on. Its differences from the state of the last call
+  /// must have been marked.
   public Lineages lineages(ClusterState state) {
-    var known = lineages;
-    if (known == null || !known.areOf(state)) {
-      known = new Lineages(state);
-      lineages = known;
-    }
-    return known;
+    return lineages.in(state);
   }
 }

@@ -48,10 +48,10 @@ public final class MoveBoard {
     if (revisions == null || revisions.requirementsOf(task).refusalOf(node) != null) {
       return false;
     }
-    var use = use(node.getId());
+    use(node.getId());
     var asked = occupancy.requirementsOf(task, state);
     return asked.refusalOf(node) == null
-        && use.refusalOf(node, Occupancy.group(task), asked) == null;
+        && occupancy.refusalOf(node, Occupancy.group(task), asked) == null;
   }
 
   /// Moves a task to another node.
@@ -70,7 +70,8 @@ public final class MoveBoard {
 
   /// The number of a service's tasks on the node, without those that stop.
   public int tasksOf(String serviceId, String nodeId) {
-    return use(nodeId).tasksOf(serviceId);
+    use(nodeId);
+    return occupancy.copiesOn(nodeId, serviceId);
   }
 
   /// The number of tasks on the node, without those that stop.

@@ -30,7 +30,6 @@ final class NodeUse {
   private long memoryBytes;
   private final GenericUse genericUse = new GenericUse();
   private int taskCount;
-  private final Map<String, Integer> tasksOfService = new HashMap<>();
   private final Map<Group, Integer> starting = new HashMap<>();
   private final Map<HostPort, Integer> hostPorts = new HashMap<>();
   private final Map<Group, Map<String, Instant>> failures = new HashMap<>();
@@ -57,9 +56,8 @@ final class NodeUse {
   }
 
   /// Counts a task that is to run, for spreading.
-  void count(String serviceId, int sign) {
+  void count(int sign) {
     taskCount += sign;
-    add(tasksOfService, serviceId, sign);
   }
 
   /// Counts a task that was assigned and does not run yet.
@@ -84,7 +82,7 @@ final class NodeUse {
     }
   }
 
-  private static <K> void add(Map<K, Integer> counts, K key, int sign) {
+  static <K> void add(Map<K, Integer> counts, K key, int sign) {
     counts.merge(key, sign, (a, b) -> a + b == 0 ? null : a + b);
   }
 
@@ -92,8 +90,12 @@ final class NodeUse {
     return taskCount;
   }
 
-  int tasksOf(String serviceId) {
-    return tasksOfService.getOrDefault(serviceId, 0);
+  long nanoCpus() {
+    return nanoCpus;
+  }
+
+  long memoryBytes() {
+    return memoryBytes;
   }
 
   /// The recent failures that count against the node: 0 if fewer than [#FAILURES_MIN].
@@ -115,22 +117,6 @@ final class NodeUse {
   /// The generic resources that one more such task gets.
   List<GenericResource> claim(Node node, Requirements requirements) {
     return genericUse.claim(node.getDescription().getResources(), requirements.reservations());
-  }
-
-  /// The node's load with one more such task.
-  Load loadWith(Node node, Requirements requirements) {
-    var capacity = node.getDescription().getResources();
-    var wanted = requirements.reservations();
-    return new Load(
-            share(nanoCpus, capacity.getNanoCpus()),
-            share(memoryBytes, capacity.getMemoryBytes()),
-            share(wanted.getNanoCpus(), capacity.getNanoCpus()),
-            share(wanted.getMemoryBytes(), capacity.getMemoryBytes()))
-        .withOneMore();
-  }
-
-  private static double share(long part, long whole) {
-    return whole <= 0 ? 0 : (double) part / whole;
   }
 
   /// The resource that is too scarce for one more task, in words, for example `0.5 of 4 CPUs are
@@ -167,7 +153,9 @@ final class NodeUse {
   }
 
   /// Why the node has no room for one more task of the group; null when it has.
-  @Nullable Refusal refusalOf(Node node, Group group, Requirements requirements) {
+  ///
+  /// @param copies the service's tasks on the node
+  @Nullable Refusal refusalOf(Node node, Group group, Requirements requirements, int copies) {
     if (isFull(node)
         || !hasRoom(node.getDescription().getResources(), requirements.reservations())) {
       return Refusal.RESOURCES;
@@ -178,7 +166,7 @@ final class NodeUse {
       }
     }
     var max = requirements.maxReplicasPerNode();
-    if (max > 0 && tasksOf(group.serviceId()) >= max) {
+    if (max > 0 && copies >= max) {
       return Refusal.MAX_REPLICAS;
     }
     return isStarting(group) ? Refusal.STARTING : null;

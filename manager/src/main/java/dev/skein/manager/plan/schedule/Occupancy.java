@@ -4,15 +4,16 @@ import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -24,20 +25,19 @@ import org.jspecify.annotations.Nullable;
 /// The resources used on all nodes, and the tasks that wait for a node. Derived from a state, and
 /// updated to the next by the tasks that differ. Owned by the planning thread.
 final class Occupancy {
+  private static final Comparator<Task> BY_SLOT =
+      (a, b) ->
+          a.getSlot() != b.getSlot()
+              ? Integer.compare(a.getSlot(), b.getSlot())
+              : a.getId().compareTo(b.getId());
+
   private ClusterState state = ClusterState.empty();
   private final Map<String, NodeUse> nodes = new HashMap<>();
-  private final SortedMap<NodeUse.Group, SortedSet<Waiting>> waiting = new TreeMap<>();
+  // The tasks that are to run, by service and node.
+  private final Map<String, Map<String, Integer>> copies = new HashMap<>();
+  private final SortedMap<NodeUse.Group, SortedSet<Task>> waiting = new TreeMap<>();
   private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
   private boolean roomMade;
-
-  private record Waiting(int slot, String taskId) implements Comparable<Waiting> {
-    @Override
-    public int compareTo(Waiting other) {
-      return slot != other.slot
-          ? Integer.compare(slot, other.slot)
-          : taskId.compareTo(other.taskId);
-    }
-  }
 
   /// Moves on to another state.
   ///
@@ -47,6 +47,7 @@ final class Occupancy {
     if (dirty.everything()) {
       state = ClusterState.empty();
       nodes.clear();
+      copies.clear();
       waiting.clear();
       requirements.clear();
     }
@@ -109,15 +110,28 @@ final class Occupancy {
         .keySet();
   }
 
-  /// The tasks of a group that wait for a node, by slot; looked up during the iteration.
+  /// The tasks of a group that wait for a node, by slot.
   Stream<Task> tasks(NodeUse.Group group) {
-    return waiting.getOrDefault(group, Collections.emptySortedSet()).stream()
-        .map(each -> state.task(each.taskId()))
-        .filter(Objects::nonNull);
+    return waiting.getOrDefault(group, Collections.emptySortedSet()).stream();
   }
 
   NodeUse of(String nodeId) {
     return nodes.computeIfAbsent(nodeId, id -> new NodeUse());
+  }
+
+  /// The numbers of a service's tasks that are to run, by the id of their node.
+  Map<String, Integer> copiesOf(String serviceId) {
+    return copies.getOrDefault(serviceId, Map.of());
+  }
+
+  int copiesOn(String nodeId, String serviceId) {
+    return copiesOf(serviceId).getOrDefault(nodeId, 0);
+  }
+
+  /// Why the node has no room for one more task of the group; null when it has.
+  @Nullable Refusal refusalOf(Node node, NodeUse.Group group, Requirements asked) {
+    return of(node.getId())
+        .refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
   }
 
   /// Reserves room for a task on a node, as if it were assigned; [#giveBack] undoes that.
@@ -132,9 +146,18 @@ final class Occupancy {
   private void reserve(String nodeId, Task task, int sign) {
     var use = of(nodeId);
     use.reserve(requirementsOf(task, state), task.getGenericResourcesList(), sign);
-    use.count(task.getServiceId(), sign);
+    count(nodeId, task, sign);
     if (!runs(task)) {
       use.countStarting(group(task), sign);
+    }
+  }
+
+  private void count(String nodeId, Task task, int sign) {
+    of(nodeId).count(sign);
+    var ofService = copies.computeIfAbsent(task.getServiceId(), _ -> new HashMap<>());
+    NodeUse.add(ofService, nodeId, sign);
+    if (ofService.isEmpty()) {
+      copies.remove(task.getServiceId());
     }
   }
 
@@ -174,7 +197,7 @@ final class Occupancy {
 
   private void account(Task task, ClusterState at, int sign) {
     if (isWaiting(task)) {
-      account(group(task), new Waiting(task.getSlot(), task.getId()), sign);
+      account(group(task), task, sign);
     }
     if (task.getNodeId().isEmpty()) {
       return;
@@ -184,7 +207,7 @@ final class Occupancy {
       use.reserve(requirementsOf(task, at), task.getGenericResourcesList(), sign);
     }
     if (counts(task)) {
-      use.count(task.getServiceId(), sign);
+      count(task.getNodeId(), task, sign);
     }
     if (isStarting(task)) {
       use.countStarting(group(task), sign);
@@ -198,9 +221,9 @@ final class Occupancy {
     }
   }
 
-  private void account(NodeUse.Group group, Waiting task, int sign) {
+  private void account(NodeUse.Group group, Task task, int sign) {
     if (sign > 0) {
-      waiting.computeIfAbsent(group, each -> new TreeSet<>()).add(task);
+      waiting.computeIfAbsent(group, each -> new TreeSet<>(BY_SLOT)).add(task);
       return;
     }
     var ofGroup = waiting.get(group);

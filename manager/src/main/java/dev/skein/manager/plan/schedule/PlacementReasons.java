@@ -41,7 +41,7 @@ public final class PlacementReasons {
               ? Refusal.VOLUME
               : requirements.refusalOf(node);
       if (refusal == null) {
-        refusal = occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
       }
       if (refusal != null && refusals.size() < NODES_MAX) {
         refusals.add(
@@ -106,7 +106,7 @@ public final class PlacementReasons {
                   .collect(Collectors.joining(", "));
       case MAX_REPLICAS ->
           "it has %d tasks of the service, the most that a node may have"
-              .formatted(occupancy.of(node.getId()).tasksOf(task.getServiceId()));
+              .formatted(occupancy.copiesOn(node.getId(), task.getServiceId()));
       case STARTING ->
           "it is still starting %d tasks of the service".formatted(NodeUse.STARTING_MAX);
     };

@@ -23,34 +23,38 @@ import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Finds a node for every waiting task. Tasks of one revision of a service are placed together: the
-/// nodes are filtered once for all of them, and each task then costs one step in a heap. When no
+/// Finds a node for every waiting task. Tasks of one revision of a service are placed together: a
+/// [SpreadTree] examines each node at most once for all of them, and most nodes not at all. When no
 /// node is left, the first task that still waits gets a status with the number of nodes that each
 /// filter refused. It holds for the others too (see [WaitReasons]), which cost nothing.
 ///
 /// A round places a bounded number of tasks, shared among the revisions, and leaves the rest to the
 /// next.
 public final class SchedulePlanner implements Planner {
-  /// Tasks placed per round.
-  private static final int PLACED_PER_ROUND = 4_000;
+  /// Tasks placed per round: as many as are created, so that one change creates and places a task.
+  private static final int PLACED_PER_ROUND = 5_000;
 
   private final Occupancy occupancy = new Occupancy();
+  private @Nullable NodeOrder order;
 
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     occupancy.moveTo(state, dirty);
+    if (dirty.everything()) {
+      order = null;
+    }
     var groups = groups(dirty);
     var round = new Round(state, now, groups.size());
     groups.forEach(round::place);
     // The placements are only planned; the next state contains those that were committed.
-    round.placements.forEach(
-        placement -> occupancy.giveBack(placement.node.getId(), placement.task));
+    round.placements.forEach(task -> occupancy.giveBack(task.getNodeId(), task));
     return round.plan.build();
   }
 
@@ -60,11 +64,10 @@ public final class SchedulePlanner implements Planner {
     if (dirty.everything() || !dirty.nodes().isEmpty() || occupancy.roomMade()) {
       return new TreeSet<>(occupancy.waiting());
     }
+    var services = new HashSet<>(dirty.services());
+    dirty.slots().forEach(slot -> services.add(slot.serviceId()));
     var groups = new TreeSet<NodeUse.Group>();
-    dirty.services().forEach(id -> groups.addAll(occupancy.waitingOf(id)));
-    for (var slot : dirty.slots()) {
-      groups.addAll(occupancy.waitingOf(slot.serviceId()));
-    }
+    services.forEach(id -> groups.addAll(occupancy.waitingOf(id)));
     return groups;
   }
 
@@ -88,19 +91,24 @@ public final class SchedulePlanner implements Planner {
     return filled.cardinality() > wanted;
   }
 
-  private record Placement(Task task, Node node) {}
-
   private final class Round {
     private final ClusterState state;
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
-    private final List<Placement> placements = new ArrayList<>();
+    private final List<Task> placements = new ArrayList<>();
     private final FairShare shares;
+    private final TaskStatus assignedStatus;
 
     Round(ClusterState state, Instant now, int groups) {
       this.state = state;
       this.now = now;
       this.shares = new FairShare(PLACED_PER_ROUND, groups);
+      this.assignedStatus =
+          TaskStatus.newBuilder()
+              .setTimestamp(Times.timestamp(now))
+              .setState(TaskState.TASK_STATE_ASSIGNED)
+              .setMessage("scheduler assigned task to node")
+              .build();
     }
 
     void place(NodeUse.Group group) {
@@ -170,7 +178,7 @@ public final class SchedulePlanner implements Planner {
       var refusals = new Refusals(requirements.runtime());
       var refusal = node == null ? Refusal.NOT_READY : requirements.refusalOf(node);
       if (node != null && refusal == null) {
-        refusal = occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
       }
       if (node != null && refusal == null) {
         assign(task, node);
@@ -183,54 +191,24 @@ public final class SchedulePlanner implements Planner {
     /// @param first the first waiting task
     /// @param others the other waiting tasks, in their order
     private void placeAnywhere(NodeUse.Group group, Task first, Iterator<Task> others, int share) {
-      var requirements = occupancy.requirementsOf(first, state);
-      var refusals = new Refusals(requirements.runtime());
-      var candidates =
-          new SpreadTree(
-              requirements.spreadOver(),
-              Defaults.placementStrategy(requirements.placement(), state.cluster()));
-      for (var node : state.nodes().values()) {
-        var refusal = requirements.refusalOf(node);
-        if (refusal == null) {
-          var use = occupancy.of(node.getId());
-          candidates.add(
-              new SpreadTree.Candidate(
-                  node,
-                  use.failuresOf(group, now),
-                  use.tasksOf(group.serviceId()),
-                  use.taskCount(),
-                  use.loadWith(node, requirements)));
-        } else {
-          refusals.add(refusal);
-        }
+      if (order == null || !order.isOf(state.nodes())) {
+        order = new NodeOrder(state.nodes(), occupancy);
       }
-      var task = first;
+      var nodes = new SpreadTree(group, state, occupancy, order, now);
+      var next = first;
       for (var placed = 0; placed < share; placed++) {
+        var task = next;
         // When a node may run a global service, the reconciler creates another task there.
-        var node =
-            Slot.of(task).isNowhere()
-                ? null
-                : candidates.take(each -> hasRoom(each, group, requirements, refusals));
-        if (node == null) {
-          explain(task, requirements, refusals, Refusals.NO_NODE);
+        if (Slot.of(task).isNowhere() || !nodes.place(node -> assign(task, node))) {
+          explain(task, occupancy.requirementsOf(task, state), nodes.refusals(), Refusals.NO_NODE);
           return;
         }
-        assign(task, node);
         if (!others.hasNext()) {
           return;
         }
-        task = others.next();
+        next = others.next();
       }
-      plan.goOn(Slot.of(task));
-    }
-
-    private boolean hasRoom(
-        Node node, NodeUse.Group group, Requirements requirements, Refusals refusals) {
-      var refusal = occupancy.of(node.getId()).refusalOf(node, group, requirements);
-      if (refusal != null) {
-        refusals.add(refusal);
-      }
-      return refusal == null;
+      plan.goOn(Slot.of(next));
     }
 
     /// Whether a start-first replacement that found no node would fit in the old task's place.
@@ -242,8 +220,7 @@ public final class SchedulePlanner implements Planner {
             && node != null
             && requirements.refusalOf(node) == null) {
           occupancy.giveBack(node.getId(), old);
-          var refusal =
-              occupancy.of(node.getId()).refusalOf(node, Occupancy.group(task), requirements);
+          var refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
           occupancy.take(node.getId(), old);
           return refusal == null;
         }
@@ -268,18 +245,15 @@ public final class SchedulePlanner implements Planner {
 
     private void assign(Task task, Node node) {
       var claimed = occupancy.of(node.getId()).claim(node, occupancy.requirementsOf(task, state));
-      var assigned = task.toBuilder().addAllGenericResources(claimed).build();
-      occupancy.take(node.getId(), assigned);
-      placements.add(new Placement(assigned, node));
-      plan.update(
-          assigned.toBuilder()
+      var assigned =
+          task.toBuilder()
+              .addAllGenericResources(claimed)
               .setNodeId(node.getId())
-              .setStatus(
-                  TaskStatus.newBuilder()
-                      .setTimestamp(Times.timestamp(now))
-                      .setState(TaskState.TASK_STATE_ASSIGNED)
-                      .setMessage("scheduler assigned task to node"))
-              .build());
+              .setStatus(assignedStatus)
+              .build();
+      occupancy.take(node.getId(), assigned);
+      placements.add(assigned);
+      plan.update(assigned);
     }
 
     private void explain(Task task, Requirements requirements, Refusals refusals, String outcome) {

@@ -12,10 +12,10 @@ public final class SpreadLabels {
 
   /// The node's values, in the order of the labels; empty for a missing label.
   public static List<String> values(Node node, List<String> labels) {
-    return labels.stream().map(label -> value(node, label)).toList();
+    return labels.isEmpty() ? labels : labels.stream().map(label -> value(node, label)).toList();
   }
 
-  static String value(Node node, String label) {
+  private static String value(Node node, String label) {
     if (label.startsWith(NODE_LABELS)) {
       return node.getSpec().getLabelsOrDefault(label.substring(NODE_LABELS.length()), "");
     }

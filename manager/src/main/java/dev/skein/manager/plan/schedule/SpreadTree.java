@@ -1,165 +1,158 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;
-import java.util.Comparator;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// The nodes that may get a group's tasks, best first: spread evenly over the values of each label,
-/// outermost first, then ordered by the strategy. A node found to have no room is dropped, so each
-/// is refused only once.
+/// Chooses the nodes for a group's tasks: spread evenly over the values of each label, outermost
+/// first, then the best [Candidate] among the nodes that have these values.
+///
+/// The service's own tasks and failures can only move a node back from its rank in the [NodeOrder].
+/// So nodes are examined in that order, and only while the next one could beat the best one found:
+/// usually about one node for each task. A node without room is dropped, so each is refused only
+/// once.
 final class SpreadTree {
+  private final NodeUse.Group group;
+  private final Requirements requirements;
+  private final Occupancy occupancy;
+  private final Instant now;
   private final List<String> labels;
-  private final Comparator<Candidate> order;
-  private final Branch root;
+  private final boolean packs;
+  private final Refusals refusals;
+  private final Branch root = new Branch();
+  private final List<Candidate> nodes;
+  private int examined;
 
-  /// @param labels labels to spread over, for example `node.labels.zone`; a missing label counts as
-  ///     an empty value
-  /// @param strategy ranks the nodes that have the same values
-  SpreadTree(List<String> labels, PlacementStrategy strategy) {
-    this.labels = labels;
-    this.order =
-        strategy == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK
-            ? Candidate::fullestFirst
-            : Candidate::emptiestFirst;
-    this.root = newBranch(0);
+  /// The nodes that share the values of the outer labels.
+  private static final class Branch {
+    /// By the value of the next label; a missing label counts as an empty value.
+    final SortedMap<String, Branch> branches = new TreeMap<>();
+
+    /// The examined nodes, if there is no further label.
+    final PriorityQueue<Candidate> candidates = new PriorityQueue<>();
+
+    /// The service's tasks on all suitable nodes of the branch, including dropped ones.
+    int copies;
+
+    boolean isFull;
   }
 
-  /// A node with the values that rank it. Its id breaks ties, so that the order is always the same.
-  /// The orders are written out: chained comparators took a tenth of all planning.
+  SpreadTree(
+      NodeUse.Group group, ClusterState state, Occupancy occupancy, NodeOrder order, Instant now) {
+    this.group = group;
+    this.requirements = occupancy.requirementsOf(group, state);
+    this.occupancy = occupancy;
+    this.now = now;
+    this.labels = requirements.spreadOver();
+    this.packs =
+        Defaults.placementStrategy(requirements.placement(), state.cluster())
+            == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK;
+    this.refusals = new Refusals(requirements.runtime());
+    this.nodes = order.sortedFor(requirements.reservations(), packs);
+    if (!labels.isEmpty()) {
+      order.places(labels).forEach(values -> branch(values, 0));
+      for (var copies : occupancy.copiesOf(group.serviceId()).entrySet()) {
+        var node = state.node(copies.getKey());
+        if (node != null && requirements.refusalOf(node) == null) {
+          branch(SpreadLabels.values(node, labels), copies.getValue());
+        }
+      }
+    }
+  }
+
+  /// The innermost branch for the labels' values. Adds tasks to it and to the outer ones.
+  private Branch branch(List<String> values, int copies) {
+    var branch = root;
+    for (var value : values) {
+      branch = branch.branches.computeIfAbsent(value, _ -> new Branch());
+      branch.copies += copies;
+    }
+    return branch;
+  }
+
+  /// Finds the best node with room for one task; false when none is left.
   ///
-  /// @param load the node's load with one more task
-  record Candidate(Node node, int failures, int tasksOfService, int tasks, Load load) {
-    /// To spread: fewer failures, fewer tasks of the service, less reserved, fewer tasks.
-    static int emptiestFirst(Candidate a, Candidate b) {
-      if (a.failures != b.failures) {
-        return Integer.compare(a.failures, b.failures);
+  /// @param assign must take the task's room on the node in the [Occupancy]
+  boolean place(Consumer<Node> assign) {
+    return place(root, labels.size(), assign);
+  }
+
+  private boolean place(Branch branch, int labelsLeft, Consumer<Node> assign) {
+    if (labelsLeft == 0) {
+      return place(branch.candidates, assign);
+    }
+    for (var least = least(branch); least != null; least = least(branch)) {
+      if (place(least, labelsLeft - 1, assign)) {
+        least.copies++;
+        return true;
       }
-      if (a.tasksOfService != b.tasksOfService) {
-        return Integer.compare(a.tasksOfService, b.tasksOfService);
-      }
-      return orById(byUse(a, b), a, b);
+      least.isFull = true;
     }
-
-    /// To pack: fewer failures, more reserved, more tasks.
-    static int fullestFirst(Candidate a, Candidate b) {
-      return a.failures != b.failures
-          ? Integer.compare(a.failures, b.failures)
-          : orById(-byUse(a, b), a, b);
-    }
-
-    private static int byUse(Candidate a, Candidate b) {
-      var order = Long.compare(a.load.parts(), b.load.parts());
-      return order != 0 ? order : Integer.compare(a.tasks, b.tasks);
-    }
-
-    private static int orById(int order, Candidate a, Candidate b) {
-      return order != 0 ? order : a.node.getId().compareTo(b.node.getId());
-    }
-
-    Candidate withOneMore() {
-      return new Candidate(node, failures, tasksOfService + 1, tasks + 1, load.withOneMore());
-    }
+    return false;
   }
 
-  void add(Candidate candidate) {
-    root.add(candidate);
-  }
-
-  /// The best node with room, which then counts one more task; null when none is left.
-  @Nullable Node take(Predicate<Node> hasRoom) {
-    return root.take(hasRoom);
-  }
-
-  private Branch newBranch(int depth) {
-    return depth == labels.size() ? new Leaf(order) : new Fork(depth);
-  }
-
-  private abstract static class Branch {
-    /// The service's tasks on all nodes of the branch, including dropped ones.
-    int tasksOfService;
-
-    abstract void add(Candidate candidate);
-
-    abstract @Nullable Node take(Predicate<Node> hasRoom);
-  }
-
-  private static final class Leaf extends Branch {
-    private final PriorityQueue<Candidate> candidates;
-
-    Leaf(Comparator<Candidate> order) {
-      candidates = new PriorityQueue<>(order);
-    }
-
-    @Override
-    void add(Candidate candidate) {
-      tasksOfService += candidate.tasksOfService();
-      candidates.add(candidate);
-    }
-
-    @Override
-    @Nullable Node take(Predicate<Node> hasRoom) {
-      while (true) {
-        var best = candidates.poll();
-        if (best == null) {
-          return null;
-        }
-        if (hasRoom.test(best.node())) {
-          candidates.add(best.withOneMore());
-          tasksOfService++;
-          return best.node();
-        }
+  private static @Nullable Branch least(Branch outer) {
+    Branch least = null;
+    for (var branch : outer.branches.values()) {
+      if (!branch.isFull && (least == null || branch.copies < least.copies)) {
+        least = branch;
       }
     }
+    return least;
   }
 
-  private final class Fork extends Branch {
-    private final int depth;
-    private final SortedMap<String, Branch> branches = new TreeMap<>();
-
-    Fork(int depth) {
-      this.depth = depth;
-    }
-
-    @Override
-    void add(Candidate candidate) {
-      tasksOfService += candidate.tasksOfService();
-      branches
-          .computeIfAbsent(
-              SpreadLabels.value(candidate.node(), labels.get(depth)), v -> newBranch(depth + 1))
-          .add(candidate);
-    }
-
-    @Override
-    @Nullable Node take(Predicate<Node> hasRoom) {
-      while (!branches.isEmpty()) {
-        var least = least();
-        var branch = branches.get(least);
-        var node = branch == null ? null : branch.take(hasRoom);
-        if (node != null) {
-          tasksOfService++;
-          return node;
-        }
-        branches.remove(least);
+  private boolean place(PriorityQueue<Candidate> candidates, Consumer<Node> assign) {
+    while (true) {
+      while (examined < nodes.size()
+          && (candidates.isEmpty() || nodes.get(examined).compareTo(candidates.element()) < 0)) {
+        examineNext();
       }
-      return null;
-    }
-
-    private String least() {
-      var least = branches.firstKey();
-      var tasks = Integer.MAX_VALUE;
-      for (var branch : branches.entrySet()) {
-        if (branch.getValue().tasksOfService < tasks) {
-          least = branch.getKey();
-          tasks = branch.getValue().tasksOfService;
-        }
+      var best = candidates.poll();
+      if (best == null) {
+        return false;
       }
-      return least;
+      var refusal = occupancy.refusalOf(best.node, group, requirements);
+      if (refusal == null) {
+        assign.accept(best.node);
+        candidates.add(ranked(best));
+        return true;
+      }
+      refusals.add(refusal);
     }
+  }
+
+  private void examineNext() {
+    var next = nodes.get(examined++);
+    var refusal = requirements.refusalOf(next.node);
+    if (refusal == null) {
+      branch(SpreadLabels.values(next.node, labels), 0).candidates.add(ranked(next));
+    } else {
+      refusals.add(refusal);
+    }
+  }
+
+  private Candidate ranked(Candidate candidate) {
+    candidate.rank(
+        requirements.reservations(),
+        packs,
+        candidate.use.failuresOf(group, now),
+        occupancy.copiesOn(candidate.node.getId(), group.serviceId()));
+    return candidate;
+  }
+
+  /// The refusals of all unsuitable nodes, and of those that were found to have no room.
+  Refusals refusals() {
+    while (examined < nodes.size()) {
+      examineNext();
+    }
+    return refusals;
   }
 }

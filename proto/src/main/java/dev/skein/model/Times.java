@@ -3,6 +3,7 @@ package dev.skein.model;
 import com.google.protobuf.Timestamp;
 import java.time.Duration;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /// Converts between protobuf's and Java's times.
 public final class Times {
@@ -39,5 +40,10 @@ public final class Times {
 
   public static Duration duration(com.google.protobuf.Duration duration) {
     return Duration.ofSeconds(duration.getSeconds(), duration.getNanos());
+  }
+
+  /// The earlier of two times, where null stands for never.
+  public static @Nullable Instant earlier(@Nullable Instant a, @Nullable Instant b) {
+    return a == null || (b != null && b.isBefore(a)) ? b : a;
   }
 }

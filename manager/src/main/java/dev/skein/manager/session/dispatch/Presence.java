@@ -296,15 +296,11 @@ final class Presence {
   /// Queues a check for the node's next deadline. Heartbeats only move the deadline; a check that
   /// comes too early queues the next.
   private void queue(String nodeId, Entry entry) {
-    var at = earlier(entry.unknownAt, entry.deadline);
+    var at = Times.earlier(entry.unknownAt, entry.deadline);
     if (at != null && (entry.queuedAt == null || at.isBefore(entry.queuedAt))) {
       entry.queuedAt = at;
       deadlines.add(new Deadline(at, nodeId));
     }
-  }
-
-  private static @Nullable Instant earlier(@Nullable Instant a, @Nullable Instant b) {
-    return a == null || (b != null && b.isBefore(a)) ? b : a;
   }
 
   /// The node objects to write now, as change sets by proposal number.
@@ -392,6 +388,6 @@ final class Presence {
   /// The time of the next check or write, or null.
   @Nullable Instant wakeAt() {
     var deadline = deadlines.peek();
-    return earlier(writes.wakeAt(), deadline == null ? null : deadline.at);
+    return Times.earlier(writes.wakeAt(), deadline == null ? null : deadline.at);
   }
 }

@@ -575,7 +575,7 @@ final class DispatcherCoreTest {
   @Test
   void aReportBeyondTheLimitEndsTheSession() {
     var session = world.open("n1");
-    var updates = new TaskStatusUpdate[DispatcherCore.REPORT_UPDATES_MAX + 1];
+    var updates = new TaskStatusUpdate[Reports.ITEMS_MAX + 1];
     Arrays.fill(updates, status("t", TASK_STATE_RUNNING));
 
     world.report(session, 1, updates);

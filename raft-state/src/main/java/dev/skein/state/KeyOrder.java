@@ -13,7 +13,7 @@ interface KeyOrder<K> {
           return a.equals(b) ? 0 : a.compareTo(b);
         }
 
-        /// The first four characters, up to the first that is too large for a byte.
+        // The first four characters, up to the first that is too large for a byte.
         @Override
         public int abbreviate(String key) {
           var bytes = 0;

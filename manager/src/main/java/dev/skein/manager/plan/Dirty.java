@@ -41,13 +41,12 @@ public final class Dirty {
 
   /// Marks the keys that a change affects.
   public void mark(ObjectChange<?> change) {
-    if (change.of(Kinds.TASK) instanceof ObjectChange<Task> ofTask) {
-      var before = ofTask.before();
+    if (change.object() instanceof Task task) {
       // A task keeps its slot, unless it is a global service's and gets a node.
-      if (before != null && before.getSlot() == 0) {
+      if (task.getSlot() == 0 && change.before() instanceof Task before) {
         mark(before);
       }
-      mark(ofTask.object());
+      mark(task);
     } else if (change.is(Kinds.SERVICE)) {
       services.add(change.id());
     } else if (change.is(Kinds.NODE)) {

@@ -22,7 +22,7 @@ daemon_flags="$heap_flags $native_flags $code_flags $thread_flags $server_flags"
 client_flags='-XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0 -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable
   -Djdk.reflect.useNativeAccessorOnly=true -Djava.nio.channels.spi.SelectorProvider=sun.nio.ch.EPollSelectorProvider
   -Dpicocli.disable.closures=true -Dpicocli.converters.excludes=.+
-  -XX:-AOTRecordTraining -XX:-AOTReplayTraining -XX:CompileThresholdScaling=10'
+  -XX:-AOTRecordTraining -XX:-AOTReplayTraining -XX:CompileThresholdScaling=10 --sun-misc-unsafe-memory-access=allow'
 resident_flags="$client_flags -XX:CompileThresholdScaling=1 -Xmn4m -Xmx96m -XX:-UsePerfData -XX:+DisableAttachMechanism"
 tool_flags="-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms24m -Xmx512m -Xlog:disable -Xlog:all=error:stderr $server_flags"
 # Many sample tasks run on one machine.
@@ -35,6 +35,6 @@ all_jars="$target/skein-cli.jar:$target/lib/*"
 [ ! -f "$target/libraries.jar" ] || all_jars=$target/skein-cli.jar:$target/libraries.jar
 client_jars=$target/skein-cli.jar
 for jar in "$target"/lib/gson-* "$target"/lib/picocli-* "$target"/lib/skein-proto-* "$target"/lib/skein-template-* \
-  "$target"/lib/skein-host-*; do
+  "$target"/lib/skein-host-* "$target"/lib/skein-docker-api-* "$target"/lib/protobuf-java-[0-9]*; do
   client_jars=$client_jars:$jar
 done

@@ -4,9 +4,14 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import com.google.protobuf.Message;
 import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;
@@ -14,7 +19,10 @@ import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import picocli.CommandLine;
@@ -33,18 +41,37 @@ class ClientPathTest {
           "train",
           "resident");
 
-  @Test
-  void theClientKnowsNoneOfTheDaemonsLibraries() {
+  private static final Set<String> PATH_METHODS =
+      Set.of("at", "text", "texts", "pairs", "number", "flag", "array", "object", "make", "set");
+
+  /// This list only shrinks.
+  private static final String PATH_USERS =
+      """
+      Arguments AuditCommand BackupFlags CommandContext CompletionCommand ConfigCommands
+      ContainerFlags ContainerSheet Convergence DevDemo EngineClient EventsCommand ExecCommand
+      FileFlags HealthFlags ImageCommands ImagePinning InfoCommand JobProgress Json LoginStore
+      MountOption NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands
+      NodeInspection NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessRuntime
+      ProcessService Query ScheduleFlags ServiceAutoscale ServiceCreate ServiceExplain
+      ServiceInspection ServiceListing ServiceLogs ServiceProgress ServiceRollback ServiceScale
+      ServiceSpecEdit ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock
+      TaskCells TaskListing UnknownOutcomeException VersionCommand VolumeCommands
+      """;
+
+  private static JavaClasses client() {
     // By path, because the tests of these packages may use whatever they like.
     JavaClasses all = new ClassFileImporter().importPath(Path.of(location(Main.class)));
-    JavaClasses client =
-        all.that(
-            DescribedPredicate.describe(
-                "belong to the client",
-                type ->
-                    PACKAGES.stream()
-                        .anyMatch(
-                            name -> type.getPackageName().startsWith("dev.skein.cli." + name))));
+    return all.that(
+        DescribedPredicate.describe(
+            "belong to the client",
+            type ->
+                PACKAGES.stream()
+                    .anyMatch(name -> type.getPackageName().startsWith("dev.skein.cli." + name))));
+  }
+
+  @Test
+  void theClientKnowsNoneOfTheDaemonsLibraries() {
+    JavaClasses client = client();
     assertThat(client).hasSizeGreaterThan(PACKAGES.size());
     noClasses()
         .should()
@@ -52,15 +79,14 @@ class ClientPathTest {
         .resideInAnyPackage(
             "io.grpc..",
             "io.netty..",
-            "com.google.protobuf..",
             "org.slf4j..",
             "java.util.logging..",
             "java.net.http..",
-            "dev.skein.api..",
+            "dev.skein.api.http..",
+            "dev.skein.api.route..",
             "dev.skein.manager..",
             "dev.skein.worker..",
             "dev.skein.state..",
-            "dev.skein.proto..",
             "dev.skein.node..",
             "dev.skein.cli.daemon..",
             "dev.skein.cli.dev..")
@@ -70,9 +96,26 @@ class ClientPathTest {
         .check(client);
   }
 
+  /// New code calls the API through [TypedClient]. Take a class off the list when it does.
+  @Test
+  void onlyTheListedClassesUseJsonPaths() {
+    Set<String> users = new TreeSet<>();
+    for (JavaClass type : new ClassFileImporter().importPath(Path.of(location(Main.class)))) {
+      for (JavaAccess<?> access : type.getAccessesFromSelf()) {
+        if (access.getTargetOwner().isEquivalentTo(Json.class)
+            && PATH_METHODS.contains(access.getName())) {
+          users.add(type.getName().replaceAll(".*\\.|\\$.*", ""));
+        }
+      }
+    }
+    assertThat(users)
+        .containsExactlyInAnyOrderElementsOf(
+            PATH_USERS.lines().flatMap(line -> Stream.of(line.split(" "))).toList());
+  }
+
   @Test
   @Timeout(180)
-  void theClientRunsWithNothingButItsOwnClassesGsonAndPicocli() throws Exception {
+  void aListingNeedsFewLibrariesAndNeitherLoggingNorDescriptors() throws Exception {
     String classes = location(Main.class);
     String gson = location(JsonParser.class);
     String picocli = location(CommandLine.class);
@@ -88,7 +131,8 @@ class ClientPathTest {
                         gson,
                         picocli,
                         location(Template.class),
-                        location(UserText.class)),
+                        location(UserText.class),
+                        location(Message.class)),
                     "dev.skein.cli.Main",
                     "-H",
                     "unix:///nowhere/s",
@@ -104,6 +148,7 @@ class ClientPathTest {
         .contains("dev.skein.cli.command.node.NodeListing ")
         .doesNotContain("java.util.logging.LogManager ")
         .doesNotContain("com.google.gson.Gson ")
+        .doesNotContain("com.google.protobuf.DescriptorProtos ")
         .doesNotContain("dev.skein.cli.command.service.ServiceCreate ");
   }
 

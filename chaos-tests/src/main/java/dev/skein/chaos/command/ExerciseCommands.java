@@ -1,6 +1,5 @@
 package dev.skein.chaos.command;
 
-import com.google.gson.JsonObject;
 import dev.skein.chaos.exercise.Attempt;
 import dev.skein.chaos.exercise.Attempt.Begun;
 import dev.skein.chaos.exercise.ClusterHealth;
@@ -18,6 +17,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import java.io.IOException;
@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /// `skein chaos exercise …`
 final class ExerciseCommands {
@@ -60,25 +61,22 @@ final class ExerciseCommands {
             (context, arguments) -> {
               var scores = new Attempt(Labs.directory(context)).scores();
               var listing =
-                  new Listing("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
-                      .field("Name", "EXERCISE")
-                      .fields("Cluster", "Best", "Title");
-              for (var exercise : Exercises.all()) {
-                var best =
-                    scores.stream()
-                        .filter(scored -> scored.exercise().equals(exercise.name()))
-                        .mapToInt(Attempt.Scored::total)
-                        .max();
-                var row = new JsonObject();
-                row.addProperty("Name", exercise.name());
-                row.addProperty("Cluster", exercise.isolated() ? "isolated" : "any");
-                row.addProperty("Best", best.isPresent() ? Integer.toString(best.getAsInt()) : "-");
-                row.addProperty("Title", exercise.title());
-                listing.add(row);
-              }
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
+                  new Listing<Exercise>("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
+                      .field("Name", "EXERCISE", Exercise::name)
+                      .field("Cluster", exercise -> exercise.isolated() ? "isolated" : "any")
+                      .field("Best", exercise -> best(scores, exercise))
+                      .field("Title", Exercise::title);
+              return Filters.print(context, arguments, listing.addAll(Exercises.all()));
             });
+  }
+
+  private static String best(List<Attempt.Scored> scores, Exercise exercise) {
+    var best =
+        scores.stream()
+            .filter(scored -> scored.exercise().equals(exercise.name()))
+            .mapToInt(Attempt.Scored::total)
+            .max();
+    return best.isPresent() ? Integer.toString(best.getAsInt()) : "-";
   }
 
   private static Exercise find(String name) throws IOException {
@@ -191,26 +189,22 @@ final class ExerciseCommands {
         .does(
             (context, arguments) -> {
               var listing =
-                  new Listing("{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
-                      .fields("Exercise", "Points", "Parts", "Seed", "At");
-              for (var scored : new Attempt(Labs.directory(context)).scores()) {
-                var row = new JsonObject();
-                row.addProperty("Exercise", scored.exercise());
-                row.addProperty("Points", scored.total());
-                row.addProperty(
-                    "Parts",
-                    String.join(
-                        ", ",
-                        scored.score().parts().stream()
-                            .map(part -> part.what() + " " + part.points() + "/" + part.of())
-                            .toList()));
-                row.addProperty("Seed", scored.seed());
-                row.addProperty("At", Instant.ofEpochMilli(scored.atMillis()).toString());
-                listing.add(row);
-              }
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
+                  new Listing<Attempt.Scored>(
+                          "{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
+                      .field("Exercise", Attempt.Scored::exercise)
+                      .field("Points", Attempt.Scored::total)
+                      .field("Parts", ExerciseCommands::parts)
+                      .field("Seed", Attempt.Scored::seed)
+                      .field("At", scored -> Instant.ofEpochMilli(scored.atMillis()).toString())
+                      .addAll(new Attempt(Labs.directory(context)).scores());
+              return Filters.print(context, arguments, listing);
             });
+  }
+
+  private static String parts(Attempt.Scored scored) {
+    return scored.score().parts().stream()
+        .map(part -> part.what() + " " + part.points() + "/" + part.of())
+        .collect(Collectors.joining(", "));
   }
 
   private static Leaf proctor() {

@@ -1,12 +1,12 @@
 package dev.skein.chaos.command;
 
-import com.google.gson.JsonObject;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Command.Leaf;
-import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import java.util.HashMap;
 import java.util.stream.Collectors;
 
 /// `skein chaos list`
@@ -23,25 +23,24 @@ final class FaultListing {
         .does(
             (context, arguments) -> {
               var lab = Labs.present(context);
-              var listing =
-                  new Listing("{{.Name}}\t{{.Supported}}\t{{.Summary}}", "Name")
-                      .field("Name", "FAULT")
-                      .field("Supported", "HERE")
-                      .field("Summary", "WHAT HAPPENS")
-                      .fields("Lasting", "Missing");
+              var missing = new HashMap<String, String>();
               for (var fault : Catalogue.all()) {
-                var missing = lab.flatMap(fault::unsupported);
-                var row = new JsonObject();
-                row.addProperty("Name", fault.name());
-                row.addProperty(
-                    "Supported", lab.isEmpty() ? "?" : missing.isEmpty() ? "yes" : "no");
-                row.addProperty("Summary", fault.summary());
-                row.addProperty("Lasting", fault.lasting());
-                row.addProperty("Missing", missing.orElse(""));
-                listing.add(row);
+                lab.flatMap(fault::unsupported).ifPresent(why -> missing.put(fault.name(), why));
               }
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
+              var listing =
+                  new Listing<Fault>("{{.Name}}\t{{.Supported}}\t{{.Summary}}", "Name")
+                      .field("Name", "FAULT", Fault::name)
+                      .field(
+                          "Supported",
+                          "HERE",
+                          fault ->
+                              lab.isEmpty()
+                                  ? "?"
+                                  : missing.containsKey(fault.name()) ? "no" : "yes")
+                      .field("Summary", "WHAT HAPPENS", Fault::summary)
+                      .field("Lasting", Fault::lasting)
+                      .field("Missing", fault -> missing.getOrDefault(fault.name(), ""));
+              return Filters.print(context, arguments, listing.addAll(Catalogue.all()));
             });
   }
 

@@ -1,6 +1,5 @@
 package dev.skein.chaos.command;
 
-import com.google.gson.JsonObject;
 import dev.skein.chaos.experiment.Experiment;
 import dev.skein.chaos.experiment.ExperimentReader;
 import dev.skein.chaos.experiment.ExperimentReader.Bad;
@@ -274,23 +273,19 @@ final class RunCommands {
   private static void list(CommandContext context, Arguments arguments, RunStore store)
       throws IOException {
     var listing =
-        new Listing("{{.ID}}\t{{.Outcome}}\t{{.WriteGap}}\t{{.Recovered}}\t{{.Title}}", "ID")
-            .field("ID", "RUN")
-            .fields("Outcome")
-            .field("WriteGap", "WRITE GAP")
-            .field("Recovered", "WELL AGAIN")
-            .fields("Seed", "Title");
+        new Listing<RunRecord>(
+                "{{.ID}}\t{{.Outcome}}\t{{.WriteGap}}\t{{.Recovered}}\t{{.Title}}", "ID")
+            .field("ID", "RUN", RunRecord::id)
+            .field("Outcome", run -> run.outcome().name())
+            .field("WriteGap", "WRITE GAP", run -> run.writeGapMillis() + "ms")
+            .field(
+                "Recovered",
+                "WELL AGAIN",
+                run -> run.recoveredMillis() < 0 ? "never" : run.recoveredMillis() + "ms")
+            .field("Seed", RunRecord::seed)
+            .field("Title", RunRecord::title);
     for (var id : store.ids()) {
-      var run = store.read(id);
-      var row = new JsonObject();
-      row.addProperty("ID", id);
-      row.addProperty("Outcome", run.outcome().name());
-      row.addProperty("WriteGap", run.writeGapMillis() + "ms");
-      row.addProperty(
-          "Recovered", run.recoveredMillis() < 0 ? "never" : run.recoveredMillis() + "ms");
-      row.addProperty("Seed", run.seed());
-      row.addProperty("Title", run.title());
-      listing.add(row);
+      listing.addRow(listing.row(store.read(id)));
     }
     context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
   }

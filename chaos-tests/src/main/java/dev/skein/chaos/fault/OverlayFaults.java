@@ -146,7 +146,7 @@ final class OverlayFaults {
     try (var client = site.node().client(Cluster.ANSWER_SECONDS)) {
       var findings = TrialNetwork.findings(client);
       var own = trial.own(findings);
-      return !own.isEmpty() && own.stream().allMatch(each -> Json.flag(each, "Passed"))
+      return !own.isEmpty() && own.stream().allMatch(each -> each.getPassed())
           ? Optional.empty()
           : Optional.of(findings.toString());
     }

@@ -16,11 +16,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.util.Base64;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -92,6 +93,20 @@ public final class EngineClient implements Closeable {
     return answer.getAsJsonObject();
   }
 
+  /// Fetches an object below a path by its name or id.
+  public JsonObject object(String path, String name) throws IOException {
+    return object(Query.of(path, name).toString());
+  }
+
+  /// The names of a list's objects, by id.
+  ///
+  /// @param path where an object has its name
+  public Map<String, String> names(String target, String path) throws IOException {
+    Map<String, String> names = new HashMap<>();
+    each(target, object -> names.put(Json.text(object, "ID"), Json.text(object, path)));
+    return names;
+  }
+
   /// Fetches an object; empty if it does not exist.
   public Optional<JsonObject> find(String target) throws IOException {
     return ApiException.unlessMissing(() -> object(target));
@@ -110,7 +125,7 @@ public final class EngineClient implements Closeable {
   }
 
   /// Reads a list one element at a time, without holding all of it in memory.
-  public void each(String target, Consumer<JsonElement> reader) throws IOException {
+  public void each(String target, Json.Each<JsonElement> reader) throws IOException {
     boolean isList =
         exchange(
             "GET",
@@ -172,11 +187,7 @@ public final class EngineClient implements Closeable {
 
   /// Sends a POST after which the connection carries bytes both ways, until this client is closed.
   public Duplex duplex(String target) throws IOException {
-    HttpConnection.Response response = send("POST", target, null);
-    if (response.status() >= 400) {
-      throw refusal(response);
-    }
-    return new Duplex(response.body(), requireNonNull(connection).sending());
+    return new Duplex(stream("POST", target).body(), requireNonNull(connection).sending());
   }
 
   /// Sends a POST that changes nothing, and copies the answer to `to`.

@@ -45,6 +45,11 @@ public final class Query {
     return with(name, Long.toString(value));
   }
 
+  /// Appends the version of an object as it was read: the daemon refuses to change another one.
+  public Query version(JsonObject read) {
+    return with("version", Json.number(read, "Version.Index", 0));
+  }
+
   /// The whole target, with a single filter.
   public String filter(String key, String value) {
     return filters(Map.of(key, List.of(value))).toString();

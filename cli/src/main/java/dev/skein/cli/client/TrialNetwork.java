@@ -1,11 +1,10 @@
 package dev.skein.cli.client;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.cli.format.Json;
 import dev.skein.model.Defaults;
+import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
 import java.util.List;
 
@@ -15,9 +14,11 @@ import java.util.List;
 /// @param name of the network and of its service
 public record TrialNetwork(String name) {
 
-  /// The checks of the asked node, each with `Check`, `Passed` and `Detail`.
-  public static JsonArray findings(EngineClient node) throws IOException {
-    return Json.array(node.object("/skein/v1/network-doctor"), "Findings");
+  /// The checks of the asked node.
+  public static List<Finding> findings(EngineClient node) throws IOException {
+    return new TypedClient(node)
+        .get("/skein/v1/network-doctor", Diagnosis.getDefaultInstance())
+        .getFindingsList();
   }
 
   /// Creates the network with these driver options, and the service.
@@ -39,10 +40,8 @@ public record TrialNetwork(String name) {
   }
 
   /// The findings about this network: one for each other node on which its task runs.
-  public List<JsonElement> own(JsonArray findings) {
-    return findings.asList().stream()
-        .filter(each -> Json.text(each, "Check").startsWith(name + " to "))
-        .toList();
+  public List<Finding> own(List<Finding> findings) {
+    return findings.stream().filter(each -> each.getCheck().startsWith(name + " to ")).toList();
   }
 
   /// Removes what [#create] has made; false if there was nothing.

@@ -61,7 +61,6 @@ final class CompletionCommand {
 
   static Leaf leaf() {
     return Leaf.of("bash|zsh|fish", "Print a completion script for a shell.")
-        .arguments(1, 1)
         .words("bash", "zsh", "fish")
         .examples(
             "source <(skein completion bash)",

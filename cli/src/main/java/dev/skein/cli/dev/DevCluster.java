@@ -1,11 +1,11 @@
 package dev.skein.cli.dev;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnreachableException;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
@@ -148,7 +148,9 @@ public final class DevCluster {
     make(nodes, isolated, setup);
     var first = nodes.getFirst();
     try (var client = first.client()) {
-      client.post("/swarm/init", initRequest(first, spec));
+      var init = addresses(first);
+      init.add("Spec", spec);
+      client.post("/swarm/init", init);
       var tokens = client.object("/swarm").getAsJsonObject("JoinTokens");
       for (var node : nodes.subList(1, nodes.size())) {
         var token = tokens.get(node.isManager() ? "Manager" : "Worker").getAsString();
@@ -194,21 +196,16 @@ public final class DevCluster {
     }
   }
 
-  private static JsonObject initRequest(DevNode node, JsonObject spec) {
+  private static JsonObject addresses(DevNode node) {
     var request = new JsonObject();
     request.addProperty("ListenAddr", node.rpc());
     request.addProperty("AdvertiseAddr", node.rpc());
-    request.add("Spec", spec);
     return request;
   }
 
   private static void join(DevNode node, DevNode manager, String token) throws IOException {
-    var request = new JsonObject();
-    request.addProperty("ListenAddr", node.rpc());
-    request.addProperty("AdvertiseAddr", node.rpc());
-    var remotes = new JsonArray();
-    remotes.add(manager.rpc());
-    request.add("RemoteAddrs", remotes);
+    var request = addresses(node);
+    request.add("RemoteAddrs", Json.strings(List.of(manager.rpc())));
     request.addProperty("JoinToken", token);
     try (var client = node.client()) {
       client.post("/swarm/join", request);

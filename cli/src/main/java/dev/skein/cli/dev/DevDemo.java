@@ -45,10 +45,12 @@ final class DevDemo {
     skein(host, create.toArray(String[]::new));
     skein(host, "service", "ps", SERVICE);
     if (port.isPresent()) {
-      say("Every node answers on port " + PORT + ", whether a replica runs there or not:");
+      context.announce(
+          "Every node answers on port " + PORT + ", whether a replica runs there or not:");
       callThroughEachNode();
     } else {
-      say("The image exposes none of the ports " + WEB_PORTS + ", so it is not called.");
+      context.announce(
+          "The image exposes none of the ports " + WEB_PORTS + ", so it is not called.");
     }
     skein(host, "service", "scale", SERVICE + "=5");
     skein(host, "service", "ls");
@@ -70,14 +72,14 @@ final class DevDemo {
   }
 
   private void skein(String host, String... words) throws IOException {
-    say("$ skein " + String.join(" ", words));
+    context.announce("$ skein " + String.join(" ", words));
     var line = new ArrayList<>(List.of("--host", host));
     line.addAll(List.of(words));
     var code = new Program(context).run(line);
     if (code != 0) {
       throw new FailureException("the demonstration ended early: the command above failed");
     }
-    say("");
+    context.announce("");
   }
 
   private void callThroughEachNode() throws IOException {
@@ -89,12 +91,12 @@ final class DevDemo {
           () -> {
             var answer = call(url);
             if (!answer.isEmpty()) {
-              say("  %s (%s): %s".formatted(url, node.name(), answer));
+              context.announce("  %s (%s): %s".formatted(url, node.name(), answer));
             }
             return !answer.isEmpty();
           });
     }
-    say("");
+    context.announce("");
   }
 
   /// The first lines of the service's answer, joined into one; empty without an answer.
@@ -115,10 +117,5 @@ final class DevDemo {
     } catch (IOException e) {
       return "";
     }
-  }
-
-  private void say(String line) {
-    context.println(line);
-    context.out().flush();
   }
 }

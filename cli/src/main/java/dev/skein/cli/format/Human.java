@@ -107,6 +107,11 @@ public final class Human {
     return id.length() <= 12 ? id : id.substring(0, 12);
   }
 
+  /// An id in full, or else as [#shortId].
+  public static String id(String id, boolean full) {
+    return full ? id : shortId(id);
+  }
+
   /// Shortens a text to `max` characters, with an ellipsis at the end.
   public static String ellipsis(String text, int max) {
     return text.codePointCount(0, text.length()) <= max

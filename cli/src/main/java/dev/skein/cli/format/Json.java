@@ -17,8 +17,8 @@ import java.io.StringReader;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.math.BigDecimal;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Reads, writes and navigates JSON trees.
@@ -53,11 +53,17 @@ public final class Json {
     }
   }
 
+  /// Takes a list's elements.
+  @FunctionalInterface
+  public interface Each<T> {
+    void accept(T element) throws IOException;
+  }
+
   /// Reads a list one element at a time. JSON null and an empty text count as empty lists.
   ///
   /// @return false if the text holds another kind of value
   /// @throws IOException if the source can't be read
-  public static boolean elements(Reader source, Consumer<JsonElement> each)
+  public static boolean elements(Reader source, Each<JsonElement> each)
       throws IOException, SyntaxException {
     JsonReader reader = new JsonReader(source);
     try {
@@ -170,10 +176,25 @@ public final class Json {
   }
 
   /// An array of texts.
-  public static JsonArray strings(List<String> texts) {
+  public static JsonArray strings(List<?> texts) {
     JsonArray array = new JsonArray();
-    texts.forEach(array::add);
+    texts.forEach(text -> array.add(text.toString()));
     return array;
+  }
+
+  /// A text, a number, a boolean or a list of texts as JSON. A tree stays as it is.
+  public static JsonElement of(Object value) {
+    // Not a type switch: linking one takes several milliseconds at each start.
+    if (value instanceof JsonElement tree) {
+      return tree;
+    }
+    if (value instanceof List<?> texts) {
+      return strings(texts);
+    }
+    if (value instanceof Number number) {
+      return new JsonPrimitive(number);
+    }
+    return value instanceof Boolean on ? new JsonPrimitive(on) : new JsonPrimitive((String) value);
   }
 
   /// The value on one line.
@@ -251,6 +272,20 @@ public final class Json {
     return at(root, path) instanceof JsonArray found ? found : new JsonArray();
   }
 
+  /// The texts in the array at a path.
+  public static List<String> texts(@Nullable JsonElement root, String path) {
+    List<String> texts = new ArrayList<>();
+    array(root, path).forEach(text -> texts.add(text.getAsString()));
+    return texts;
+  }
+
+  /// The members of the object at a path, as `KEY=VALUE`.
+  public static List<String> pairs(@Nullable JsonElement root, String path) {
+    List<String> pairs = new ArrayList<>();
+    object(root, path).asMap().forEach((key, value) -> pairs.add(key + "=" + value.getAsString()));
+    return pairs;
+  }
+
   /// The object at a path, or a new empty one outside the tree.
   public static JsonObject object(@Nullable JsonElement root, String path) {
     return at(root, path) instanceof JsonObject found ? found : new JsonObject();
@@ -268,5 +303,13 @@ public final class Json {
       current = next.getAsJsonObject();
     }
     return current;
+  }
+
+  /// Sets the value at a path, and creates its parents where absent.
+  ///
+  /// @param value see [#of]
+  public static void set(JsonObject root, String path, Object value) {
+    int dot = path.lastIndexOf('.');
+    (dot < 0 ? root : make(root, path.substring(0, dot))).add(path.substring(dot + 1), of(value));
   }
 }

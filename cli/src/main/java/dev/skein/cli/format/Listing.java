@@ -13,12 +13,16 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// The output of a listing command: rows of named fields, as a table, as JSON lines, or through the
 /// user's template.
-public final class Listing {
+///
+/// @param <T> what a row shows
+public final class Listing<T> {
   private final Map<String, String> headers = new LinkedHashMap<>();
+  private final Map<String, Function<T, ?>> values = new LinkedHashMap<>();
   private final List<JsonObject> rows = new ArrayList<>();
   private final String tableTemplate;
   private final String idField;
@@ -30,23 +34,45 @@ public final class Listing {
     this.idField = idField;
   }
 
-  /// Declares a field of the rows, and its column header.
-  public Listing field(String name, String header) {
+  /// Declares a field of the rows, with its column header.
+  ///
+  /// @param value gives a text, a number or a boolean
+  public Listing<T> field(String name, String header, Function<T, ?> value) {
     headers.put(name, header);
+    values.put(name, value);
     return this;
   }
 
-  /// Declares fields whose headers are their names in capitals.
-  public Listing fields(String... names) {
-    for (String name : names) {
-      field(name, name.toUpperCase(Locale.ROOT));
-    }
+  /// Declares a field whose header is its name in capitals.
+  public Listing<T> field(String name, Function<T, ?> value) {
+    return field(name, name.toUpperCase(Locale.ROOT), value);
+  }
+
+  /// Appends a row for each item.
+  public Listing<T> addAll(Iterable<? extends T> items) {
+    items.forEach(item -> rows.add(row(item)));
     return this;
   }
 
-  /// Appends a row.
-  public void add(JsonObject row) {
+  /// An item's fields, for [#addRow].
+  public JsonObject row(T item) {
+    JsonObject row = new JsonObject();
+    values.forEach((name, value) -> row.add(name, Json.of(value.apply(item))));
+    return row;
+  }
+
+  /// Appends a finished row.
+  public void addRow(JsonObject row) {
     rows.add(row);
+  }
+
+  /// Sorts the rows by a field, in [NaturalOrder].
+  public Listing<T> sortBy(String name) {
+    // Not Comparator.comparing: the startup cache can't hold its lambda.
+    rows.sort(
+        (a, b) ->
+            NaturalOrder.INSTANCE.compare(a.get(name).getAsString(), b.get(name).getAsString()));
+    return this;
   }
 
   /// The text to print.

@@ -162,9 +162,7 @@ public final class ArgumentParser {
           parsed.warnOfSign(value);
         }
       } catch (IllegalArgumentException e) {
-        throw new UsageException(
-            "invalid argument \"%s\" for \"%s\" flag: %s"
-                .formatted(value, flag.label(), e.getMessage()));
+        throw UsageException.invalid(value, flag.label(), e.getMessage());
       }
     }
   }

@@ -2,11 +2,13 @@ package dev.skein.cli.framework;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.value.KeyValue;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +99,11 @@ public final class Arguments {
     return get(name, String.class);
   }
 
+  /// The option's text, or `fallback`.
+  public String text(String name, String fallback) {
+    return Objects.requireNonNullElse(text(name), fallback);
+  }
+
   /// The option's value, or null.
   public <T> @Nullable T get(String name, Class<T> type) {
     List<Object> values = options.get(name);
@@ -113,22 +120,18 @@ public final class Arguments {
     return all(name, String.class);
   }
 
-  /// Writes the option's text, number or switch to a path like `Raft.SnapshotInterval`, if the
-  /// option was given.
+  /// Writes the option's value to a path like `Raft.SnapshotInterval`, if the option was given.
   public void copy(String name, JsonObject root, String path) {
     Object value = get(name, Object.class);
-    if (value == null) {
-      return;
+    if (value != null) {
+      Json.set(root, path, value);
     }
-    int dot = path.lastIndexOf('.');
-    JsonObject parent = dot < 0 ? root : Json.make(root, path.substring(0, dot));
-    String field = path.substring(dot + 1);
-    if (value instanceof Number number) {
-      parent.addProperty(field, number);
-    } else if (value instanceof Boolean on) {
-      parent.addProperty(field, on);
-    } else {
-      parent.addProperty(field, (String) value);
+  }
+
+  /// Adds the option's [KeyValue]s to the object at a path.
+  public void copyPairs(String name, JsonObject root, String path) {
+    for (KeyValue pair : all(name, KeyValue.class)) {
+      Json.make(root, path).addProperty(pair.key(), pair.value());
     }
   }
 

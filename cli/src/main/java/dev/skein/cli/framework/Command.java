@@ -90,7 +90,7 @@ public sealed interface Command {
       boolean readOnly,
       Action action)
       implements Command {
-    /// Starts the description of a command.
+    /// Starts the description of a command. It takes as many arguments as `usage` shows.
     public static Builder of(String usage, String description) {
       return new Builder(usage, description);
     }
@@ -112,6 +112,13 @@ public sealed interface Command {
     private Builder(String usage, String description) {
       this.usage = usage;
       this.description = description;
+      for (String word : usage.split(" ", -1)) {
+        if (!word.isEmpty() && !word.equals("[OPTIONS]")) {
+          min += min == max && !word.startsWith("[") ? 1 : 0;
+          max++;
+        }
+      }
+      max = usage.contains("...") ? Integer.MAX_VALUE : max;
     }
 
     /// Adds options.
@@ -126,7 +133,7 @@ public sealed interface Command {
       return this;
     }
 
-    /// Sets the number of arguments.
+    /// Sets another number of arguments than the usage shows.
     public Builder arguments(int least, int most) {
       min = least;
       max = most;
@@ -168,9 +175,14 @@ public sealed interface Command {
 
     /// Completes the command with an action that calls the daemon.
     public Leaf calls(ClientAction action) {
+      return calls(EngineClient.ANSWER_TIMEOUT_SECONDS, action);
+    }
+
+    /// As [#calls(ClientAction)], with another time limit for each answer.
+    public Leaf calls(int timeoutSeconds, ClientAction action) {
       return does(
           (context, arguments) -> {
-            try (EngineClient client = context.client()) {
+            try (EngineClient client = context.client(timeoutSeconds)) {
               return action.run(context, arguments, client);
             }
           });

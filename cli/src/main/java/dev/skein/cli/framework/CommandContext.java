@@ -119,6 +119,12 @@ public final class CommandContext {
     out.println(UserText.lines(line));
   }
 
+  /// As [#println], and shows the line at once: the command is about to wait.
+  public void announce(String line) {
+    println(line);
+    out.flush();
+  }
+
   /// Prints a message to standard error, on one line whatever it quotes.
   public void printError(String message) {
     err.println(UserText.oneLine(message));
@@ -131,9 +137,7 @@ public final class CommandContext {
 
   /// Prints the warnings in an answer of the daemon.
   public void warnOf(JsonElement answer) {
-    for (JsonElement warning : Json.array(answer, "Warnings")) {
-      warn(warning.getAsString());
-    }
+    Json.texts(answer, "Warnings").forEach(this::warn);
   }
 
   /// Standard error.
@@ -203,33 +207,21 @@ public final class CommandContext {
   ///
   /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
   public Endpoint endpoint() {
-    try {
-      return Endpoint.of(host, environment, root);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()));
-    }
+    return UsageException.unless(() -> Endpoint.of(host, environment, root));
   }
 
   /// The API address for a daemon started here. Never a socket of the local cluster.
   ///
   /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
   public Endpoint ownEndpoint() {
-    try {
-      return Endpoint.ofDaemon(host, environment, root);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()));
-    }
+    return UsageException.unless(() -> Endpoint.ofDaemon(host, environment, root));
   }
 
   /// The TLS files for the daemon; null for plain TCP.
   ///
   /// @throws UsageException if only some of them are given
   public @Nullable TlsFiles tls() {
-    try {
-      return TlsFiles.of(tlsCa, tlsCert, tlsKey, environment);
-    } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()));
-    }
+    return UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, environment));
   }
 
   /// A new client for the daemon. It connects at the first call; the caller closes it.

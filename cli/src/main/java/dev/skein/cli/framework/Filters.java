@@ -1,6 +1,7 @@
 package dev.skein.cli.framework;
 
 import dev.skein.cli.client.Query;
+import dev.skein.cli.format.Listing;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.Timestamp;
 import java.util.ArrayList;
@@ -15,10 +16,11 @@ public final class Filters {
           .reading(KeyValue::filter);
   public static final Flag FORMAT =
       Flag.string(
-          "format",
-          "string",
-          "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
-              + " for example '{{.ID}}\\t{{.Name}}'");
+              "format",
+              "string",
+              "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
+                  + " for example '{{.ID}}\\t{{.Name}}'")
+          .byDefault("table");
   public static final Flag QUIET = Flag.bool("quiet", 'q', "Print only ids");
   public static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not truncate the output");
 
@@ -33,6 +35,17 @@ public final class Filters {
     return filters;
   }
 
+  /// The target that asks a path of the API with the given filters.
+  public static String target(String path, Arguments arguments) {
+    return Query.of(path).filters(of(arguments)).toString();
+  }
+
+  /// Prints a listing as [#FORMAT] and [#QUIET] say, and returns the exit code for success.
+  public static int print(CommandContext context, Arguments arguments, Listing<?> listing) {
+    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+    return ExitCode.SUCCESS;
+  }
+
   /// Adds a time option to a request.
   public static void time(CommandContext context, Arguments arguments, String flag, Query query) {
     String text = arguments.text(flag);
@@ -40,8 +53,7 @@ public final class Filters {
       try {
         query.with(flag, Timestamp.parse(text, context.now(), context.zone()));
       } catch (IllegalArgumentException e) {
-        throw new UsageException(
-            "invalid argument \"" + text + "\" for \"--" + flag + "\" flag: " + e.getMessage());
+        throw UsageException.invalid(text, "--" + flag, e.getMessage());
       }
     }
   }

@@ -3,7 +3,7 @@ package dev.skein.cli.framework;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
-import dev.skein.cli.client.Query;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.template.Template;
@@ -22,42 +22,53 @@ public final class Inspection {
           "Print with a template, for example '{{.ID}}', '{{json .Spec}}'; 'json' prints one line");
   public static final Flag PRETTY = Flag.bool("pretty", "Print in a readable format");
 
+  /// For a command that prints one object, in words by default.
+  public static final Flag FORMAT_ONE =
+      Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything");
+
   /// Fetches one object by its id or name.
   public interface Fetch {
-    JsonObject fetch(String reference) throws IOException;
+    JsonObject fetch(EngineClient client, Arguments arguments, String reference) throws IOException;
   }
 
   private Inspection() {}
 
-  /// The action that prints objects below a path of the API.
-  public static Command.ClientAction of(
-      String kind, String path, Function<JsonObject, String> pretty) {
-    return (context, arguments, client) -> {
-      Fetch fetch = name -> client.object(Query.of(path, name).toString());
-      return run(context, arguments, kind, fetch, pretty);
-    };
+  /// Fetches from below a path of the API.
+  public static Fetch below(String path) {
+    return (client, _, name) -> client.object(path, name);
   }
 
-  /// Prints the objects that exist and reports the missing ones.
+  /// The action that prints the objects that exist and reports the missing ones.
   ///
   /// @param kind the objects' name in messages
   /// @param pretty formats an object as readable text
-  public static int run(
-      CommandContext context,
-      Arguments arguments,
-      String kind,
-      Fetch fetch,
-      Function<JsonObject, String> pretty)
-      throws IOException {
-    return run(context, arguments, kind, fetch, pretty, false);
+  public static Command.ClientAction of(
+      String kind, Fetch fetch, Function<JsonObject, String> pretty) {
+    return (context, arguments, client) ->
+        run(context, arguments, client, kind, fetch, pretty, false);
   }
 
-  /// As above, with a choice of the default format.
-  ///
-  /// @param inWords whether readable text is the default
-  public static int run(
+  /// As [#of], with readable text as the default format.
+  public static Command.ClientAction inWords(
+      String kind, Fetch fetch, Function<JsonObject, String> pretty) {
+    return (context, arguments, client) ->
+        run(context, arguments, client, kind, fetch, pretty, true);
+  }
+
+  /// One object as [#FORMAT_ONE] says.
+  public static String text(Arguments arguments, JsonObject object, String words) {
+    String format = arguments.text("format", "");
+    return switch (format) {
+      case "" -> words;
+      case "json" -> Json.write(object) + "\n";
+      default -> Template.parse(Listing.unescape(format), false).apply(object) + "\n";
+    };
+  }
+
+  private static int run(
       CommandContext context,
       Arguments arguments,
+      EngineClient client,
       String kind,
       Fetch fetch,
       Function<JsonObject, String> pretty,
@@ -74,7 +85,7 @@ public final class Inspection {
     JsonArray found = new JsonArray();
     List<String> missing = new ArrayList<>();
     for (String reference : arguments.positional()) {
-      ApiException.unlessMissing(() -> fetch.fetch(reference))
+      ApiException.unlessMissing(() -> fetch.fetch(client, arguments, reference))
           .ifPresentOrElse(
               found::add, () -> missing.add("Error: no such " + kind + ": " + reference));
     }

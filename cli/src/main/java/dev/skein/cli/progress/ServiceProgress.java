@@ -137,7 +137,7 @@ public final class ServiceProgress {
       String serviceId,
       long runBefore)
       throws IOException {
-    JsonObject service = client.object(Query.of("/services", serviceId).toString());
+    JsonObject service = client.object("/services", serviceId);
     boolean isJob = JobProgress.isJob(service);
     JsonArray tasks = tasks(client, serviceId, !isJob);
     Set<String> down = down(client);

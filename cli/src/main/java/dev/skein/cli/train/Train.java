@@ -88,6 +88,11 @@ public final class Train {
           "task inspect t1",
           "exec --help",
           "events",
+          "audit",
+          "top --no-stream",
+          "service stats --no-stream web",
+          "swarm rebalance --dry-run",
+          "doctor",
           "swarm init",
           "swarm join --token t 127.0.0.1:2377",
           "swarm join-token worker",
@@ -115,7 +120,7 @@ public final class Train {
       for (String command : COMMANDS) {
         CommandContext context =
             CommandContext.real(
-                sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), new NoInterrupts(), true);
+                sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), Interrupts.NONE, true);
         int code = new Program(context).run(List.of(command.split(" ", -1)));
         if (code != 0) {
           failed.add(command);
@@ -195,6 +200,9 @@ public final class Train {
               200,
               "{\"Version\":{\"Index\":1},\"Spec\":{},"
                   + "\"JoinTokens\":{\"Worker\":\"w\",\"Manager\":\"m\"}}");
+      case "/skein/v1/stats", "/skein/v1/services/web/stats" ->
+          Answer.json(
+              200, "{\"Nodes\":[{\"Usage\":{}}],\"Tasks\":[{\"Usage\":{}}],\"Services\":[{}]}");
       case "/version" -> Answer.json(200, "{\"Version\":\"1\",\"ApiVersion\":\"1.47\"}");
       case "/events" ->
           Answer.stream(
@@ -205,16 +213,5 @@ public final class Train {
           Answer.json(
               200, path.startsWith("/nodes/") ? NODE : path.startsWith("/tasks/") ? TASK : SERVICE);
     };
-  }
-
-  private static final class NoInterrupts implements Interrupts {
-    @Override
-    public void arm(long lastWordsNanos) {}
-
-    @Override
-    public boolean await(long nanos) {
-      java.util.concurrent.locks.LockSupport.parkNanos(Math.min(nanos, 1_000_000));
-      return false;
-    }
   }
 }

@@ -92,8 +92,7 @@ public final class WhoamiCommand {
       if (unhealthy != null) {
         server.unhealthyFor(unhealthy);
       }
-      context.println("whoami listens at " + server.address());
-      context.out().flush();
+      context.announce("whoami listens at " + server.address());
       Thread signals =
           Thread.ofPlatform()
               .daemon()

@@ -212,8 +212,8 @@ class ProgramTest {
             """);
     assertThat(skein.body("POST"))
         .isEqualTo(
-            "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"10.0.0.1\","
-                + "\"Availability\":\"active\",\"ForceNewCluster\":false,"
+            "{\"ListenAddr\":\"0.0.0.0:2377\",\"Availability\":\"active\","
+                + "\"AdvertiseAddr\":\"10.0.0.1\",\"ForceNewCluster\":false,"
                 + "\"Spec\":{\"CAConfig\":{\"NodeCertExpiry\":3600000000000}}}");
   }
 

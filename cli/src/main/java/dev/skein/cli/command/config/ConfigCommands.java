@@ -84,26 +84,17 @@ public enum ConfigCommands {
             Flag.list("label", 'l', "list", worded("Label of the {noun} (KEY=VALUE)"))
                 .reading(KeyValue::parse),
             Flag.choice("template-driver", "Expand the data as a template for each task", "golang"))
-        .arguments(2, 2)
         .examples(
             worded("skein {noun} create {name} ./{name}"),
             worded("date | skein {noun} create now -"))
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               JsonObject spec = new JsonObject();
               spec.addProperty("Name", arguments.argument(0));
-              JsonObject labels = Json.make(spec, "Labels");
-              for (KeyValue label : arguments.all("label", KeyValue.class)) {
-                labels.addProperty(label.key(), label.value());
-              }
+              arguments.copyPairs("label", spec, "Labels");
               spec.addProperty("Data", read(arguments.argument(1)));
-              if (arguments.has("template-driver")) {
-                Json.make(spec, "Templating")
-                    .addProperty("Name", arguments.text("template-driver"));
-              }
-              try (EngineClient client = context.client()) {
-                context.println(Json.text(client.post(path() + "/create", spec), "ID"));
-              }
+              arguments.copy("template-driver", spec, "Templating.Name");
+              context.println(Json.text(client.post(path() + "/create", spec), "ID"));
               return ExitCode.SUCCESS;
             });
   }
@@ -127,42 +118,32 @@ public enum ConfigCommands {
                 "Make a new version of a {noun}, and wait until its services have replaced their"
                     + " tasks. A service's rollback gets the former version."))
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
-        .arguments(2, 2)
         .naming(naming)
         .examples(worded("skein {noun} update {name} ./{name}"))
-        .does(this::runUpdate);
+        .calls(this::runUpdate);
   }
 
-  private int runUpdate(CommandContext context, Arguments arguments) throws IOException {
+  private int runUpdate(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String data = read(arguments.argument(1));
     if (data.isEmpty()) {
       throw new FailureException("the new data is empty: nothing was changed");
     }
-    try (EngineClient client = context.client()) {
-      List<JsonObject> users = users(client, arguments.argument(0));
-      JsonObject before = client.change(() -> replace(client, arguments.argument(0), data));
-      String id =
-          Json.text(
-              client.object(Query.of(path(), Json.text(before, "Spec.Name")).toString()), "ID");
-      context.println(id);
-      context.out().flush();
-      return arguments.is("detach") || id.equals(Json.text(before, "ID"))
-          ? ExitCode.SUCCESS
-          : followUsers(context, client, users, arguments.is("quiet"));
-    }
+    List<JsonObject> users = users(client, arguments.argument(0));
+    JsonObject before = client.change(() -> replace(client, arguments.argument(0), data));
+    String id = Json.text(client.object(path(), Json.text(before, "Spec.Name")), "ID");
+    context.announce(id);
+    return arguments.is("detach") || id.equals(Json.text(before, "ID"))
+        ? ExitCode.SUCCESS
+        : followUsers(context, client, users, arguments.is("quiet"));
   }
 
   /// @return the version that was replaced
   private JsonObject replace(EngineClient client, String name, String data) throws IOException {
-    JsonObject read = client.object(Query.of(path(), name).toString());
+    JsonObject read = client.object(path(), name);
     JsonObject spec = Json.object(read, "Spec");
     spec.addProperty("Data", data);
-    client.post(
-        Query.of(path(), name)
-            .path("/update")
-            .with("version", Json.number(read, "Version.Index", 0))
-            .toString(),
-        spec);
+    client.post(Query.of(path(), name).path("/update").version(read).toString(), spec);
     return read;
   }
 
@@ -181,7 +162,7 @@ public enum ConfigCommands {
 
   /// The services that a new version updates; jobs don't run again.
   private List<JsonObject> users(EngineClient client, String ref) throws IOException {
-    String name = Json.text(client.object(Query.of(path(), ref).toString()), "Spec.Name");
+    String name = Json.text(client.object(path(), ref), "Spec.Name");
     List<JsonObject> users = new ArrayList<>();
     client.each(
         "/services",
@@ -196,40 +177,23 @@ public enum ConfigCommands {
 
   private Leaf ls() {
     return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
-        .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
         .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
         .readOnly()
-        .does(
-            (context, arguments) -> {
-              Listing listing =
-                  new Listing("{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}", "ID")
-                      .fields("ID", "Name")
-                      .field("CreatedAt", "CREATED")
-                      .field("UpdatedAt", "UPDATED")
-                      .fields("Labels");
-              try (EngineClient client = context.client()) {
-                client.each(
-                    Query.of(path()).filters(Filters.of(arguments)).toString(),
-                    config -> listing.add(row(config, context.now())));
-              }
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
-            });
+        .calls(this::list);
   }
 
-  private static JsonObject row(JsonElement config, Instant now) {
-    JsonObject row = new JsonObject();
-    row.addProperty("ID", Json.text(config, "ID"));
-    row.addProperty("Name", Json.text(config, "Spec.Name"));
-    row.addProperty("CreatedAt", ago(config, "CreatedAt", now));
-    row.addProperty("UpdatedAt", ago(config, "UpdatedAt", now));
-    StringBuilder labels = new StringBuilder();
-    for (var label : Json.object(config, "Spec.Labels").entrySet()) {
-      labels.append(labels.isEmpty() ? "" : ",").append(label.getKey());
-      labels.append('=').append(label.getValue().getAsString());
-    }
-    row.addProperty("Labels", labels.toString());
-    return row;
+  private int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    Listing<JsonElement> listing =
+        new Listing<JsonElement>("{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}", "ID")
+            .field("ID", config -> Json.text(config, "ID"))
+            .field("Name", config -> Json.text(config, "Spec.Name"))
+            .field("CreatedAt", "CREATED", config -> ago(config, "CreatedAt", context.now()))
+            .field("UpdatedAt", "UPDATED", config -> ago(config, "UpdatedAt", context.now()))
+            .field("Labels", config -> String.join(",", Json.pairs(config, "Spec.Labels")));
+    client.each(Filters.target(path(), arguments), config -> listing.addRow(listing.row(config)));
+    return Filters.print(context, arguments, listing);
   }
 
   private static String ago(JsonElement config, String field, Instant now) {
@@ -242,18 +206,17 @@ public enum ConfigCommands {
             worded("[OPTIONS] {NOUN} [{NOUN}...]"),
             worded("Show everything about {noun}s, as JSON."))
         .flags(Inspection.FORMAT, Inspection.PRETTY)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))
         .readOnly()
-        .calls(Inspection.of(noun, path(), this::pretty));
+        .calls(Inspection.of(noun, Inspection.below(path()), this::pretty));
   }
 
   private String pretty(JsonObject config) {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(config, "ID"));
     sheet.line("Name", Json.text(config, "Spec.Name"));
-    sheet.map("Labels", Json.object(config, "Spec.Labels"));
+    sheet.map("Labels", config, "Spec.Labels");
     sheet.line("Created at", Json.text(config, "CreatedAt"));
     sheet.line("Updated at", Json.text(config, "UpdatedAt"));
     sheet.lineIf("Template driver", Json.text(config, "Spec.Templating.Name"));
@@ -269,7 +232,6 @@ public enum ConfigCommands {
 
   private Leaf rm() {
     return Leaf.of(worded("{NOUN} [{NOUN}...]"), worded("Remove {noun}s."))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(naming)
         .examples(worded("skein {noun} rm {name}"))
         .calls(ForEachArgument.removing(path()));

@@ -1,18 +1,20 @@
 package dev.skein.cli.command.doctor;
 
-import com.google.gson.JsonArray;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
+import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
+import java.util.List;
 
 /// `skein doctor`
 public final class DoctorCommand {
@@ -80,14 +82,13 @@ public final class DoctorCommand {
   }
 
   /// The daemon's findings.
-  static JsonArray ask(EngineClient client) throws IOException {
-    return Json.array(
-        client
-            .find("/skein/v1/doctor")
-            .orElseThrow(
-                () ->
-                    new FailureException(
-                        "The daemon is too old for this command: upgrade or restart it.")),
-        "Findings");
+  static List<Finding> ask(EngineClient client) throws IOException {
+    return ApiException.unlessMissing(
+            () -> new TypedClient(client).get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
+        .orElseThrow(
+            () ->
+                new FailureException(
+                    "The daemon is too old for this command: upgrade or restart it."))
+        .getFindingsList();
   }
 }

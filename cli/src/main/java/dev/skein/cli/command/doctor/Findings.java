@@ -1,10 +1,7 @@
 package dev.skein.cli.command.doctor;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,25 +16,25 @@ final class Findings {
   static final String SKIPPED = "skipped";
   static final String OK = "ok";
 
-  private record Finding(String node, String check, String result, String detail) {}
+  private record Row(String node, String check, String result, String detail) {}
 
-  private final List<Finding> all = new ArrayList<>();
+  private final List<Row> all = new ArrayList<>();
 
   /// Adds the findings of a daemon. An unknown severity counts as a failure.
-  void add(JsonArray findings) {
-    for (JsonElement each : findings) {
+  void add(List<Finding> findings) {
+    for (Finding each : findings) {
       String result =
-          switch (Json.text(each, "Severity")) {
-            case "warning" -> WARNING;
-            case "skipped" -> SKIPPED;
-            default -> Json.flag(each, "Passed") ? OK : FAILED;
+          switch (each.getSeverity()) {
+            case SEVERITY_WARNING -> WARNING;
+            case SEVERITY_SKIPPED -> SKIPPED;
+            case SEVERITY_UNSPECIFIED, UNRECOGNIZED -> each.getPassed() ? OK : FAILED;
           };
-      add(Json.text(each, "Node"), Json.text(each, "Check"), result, Json.text(each, "Detail"));
+      add(each.getNode(), each.getCheck(), result, each.getDetail());
     }
   }
 
   void add(String node, String check, String result, String detail) {
-    all.add(new Finding(node, check, result, detail));
+    all.add(new Row(node, check, result, detail));
   }
 
   long count(String result) {
@@ -48,28 +45,25 @@ final class Findings {
   ///
   /// @param columns the template of the default table
   String render(String columns, @Nullable String format) {
-    Listing listing = new Listing(columns, "Check").fields("Node", "Check", "Result", "Detail");
-    for (Finding each : all) {
-      JsonObject row = new JsonObject();
-      row.addProperty("Node", each.node());
-      row.addProperty("Check", each.check());
-      row.addProperty("Result", each.result());
-      row.addProperty("Detail", each.detail());
-      listing.add(row);
-    }
-    return listing.render(format, false);
+    return new Listing<Row>(columns, "Check")
+        .field("Node", Row::node)
+        .field("Check", Row::check)
+        .field("Result", Row::result)
+        .field("Detail", Row::detail)
+        .addAll(all)
+        .render(format, false);
   }
 
   /// What did not pass, the worst first, and the totals. Nodes with the same finding share it.
   String summary() {
     StringBuilder text = new StringBuilder();
     for (String result : List.of(FAILED, WARNING, SKIPPED)) {
-      Map<Finding, StringJoiner> nodes = new LinkedHashMap<>();
-      for (Finding each : all) {
+      Map<Row, StringJoiner> nodes = new LinkedHashMap<>();
+      for (Row each : all) {
         if (each.result().equals(result)) {
           nodes
               .computeIfAbsent(
-                  new Finding("", each.check(), result, each.detail()), _ -> new StringJoiner(", "))
+                  new Row("", each.check(), result, each.detail()), _ -> new StringJoiner(", "))
               .add(each.node());
         }
       }

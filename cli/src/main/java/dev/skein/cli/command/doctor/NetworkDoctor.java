@@ -1,6 +1,5 @@
 package dev.skein.cli.command.doctor;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -14,6 +13,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.model.Networks;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +48,7 @@ public final class NetworkDoctor {
         .flags(
             Flag.list(
                 "opt", "list", "An option of the temporary network, as for \"network create\""),
-            Filters.FORMAT.byDefault("table"))
+            Filters.FORMAT)
         .examples("skein network doctor", "skein network doctor --opt encrypted")
         .calls(
             (context, arguments, client) ->
@@ -65,7 +65,7 @@ public final class NetworkDoctor {
     if (Json.flag(swarm, "ControlAvailable")) {
       tryNetwork(options, Json.text(swarm, "NodeID"));
     } else {
-      JsonArray findings = TrialNetwork.findings(client);
+      List<Finding> findings = TrialNetwork.findings(client);
       found.add(findings);
       if (findings.size() == 1 || !options.isEmpty()) {
         fail("a temporary network", "only a manager can test with one: run this there");
@@ -105,7 +105,7 @@ public final class NetworkDoctor {
     } while (running(states) < able && mayWait());
     long senders = self == null ? running(states) : RUNNING.equals(states.get(self)) ? 1 : 0;
     long ways = senders * (running(states) - 1);
-    JsonArray findings;
+    List<Finding> findings;
     do {
       findings = self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client);
     } while (trial.own(findings).size() < ways && mayWait());
@@ -131,7 +131,7 @@ public final class NetworkDoctor {
   private Map<String, String> states(TrialNetwork trial) throws IOException {
     Map<String, String> states = new HashMap<>();
     client.each(
-        Query.of("/tasks").with("filters", "{\"service\":[\"" + trial.name() + "\"]}").toString(),
+        Query.of("/tasks").filter("service", trial.name()),
         task -> {
           String error = Json.text(task, "Status.Err");
           String state = Json.text(task, "Status.State") + (error.isEmpty() ? "" : ": " + error);

@@ -2,9 +2,9 @@ package dev.skein.cli.command.doctor;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.gson.JsonElement;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.format.Json;
@@ -14,6 +14,8 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.proto.v1.BundleFile;
+import dev.skein.proto.v1.Diagnosis;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -55,7 +57,6 @@ public final class SupportBundle {
                 + " configs, commands, keys, tokens, logins and the values of variables, labels and"
                 + " options stay out; names, images and addresses go in. What it can't get within"
                 + " two minutes is listed in missing.txt.")
-        .arguments(0, 1)
         .examples("skein support-bundle", "skein support-bundle /tmp/outage.zip")
         .does(SupportBundle::run);
   }
@@ -117,7 +118,8 @@ public final class SupportBundle {
   private void fetch() throws IOException {
     try (EngineClient client = context.client(SECONDS_MAX)) {
       AbsentDaemon.ruleOut(context);
-      client.each("/skein/v1/support-bundle", this::add);
+      new TypedClient(client)
+          .each("/skein/v1/support-bundle", BundleFile.getDefaultInstance(), this::add);
     } catch (UnreachableException | ApiException e) {
       missing.add("the daemon's answer: " + e.getMessage());
       AbsentDaemon daemon = new AbsentDaemon(context);
@@ -132,10 +134,10 @@ public final class SupportBundle {
     }
   }
 
-  private void add(JsonElement file) {
-    String name = Json.text(file, "Name");
-    String text = Json.text(file, "Text");
-    String reason = Json.text(file, "Missing");
+  private void add(BundleFile file) {
+    String name = file.getName();
+    String text = file.getText();
+    String reason = file.getMissing();
     if (!reason.isEmpty()) {
       missing.add(name + ": " + reason);
     }
@@ -146,8 +148,9 @@ public final class SupportBundle {
     }
     if (name.equals("doctor.json") && reason.isEmpty()) {
       try {
-        findings.add(Json.array(Json.parse(text), "Findings"));
-      } catch (Json.SyntaxException e) {
+        findings.add(
+            TypedClient.read(Json.parse(text), Diagnosis.getDefaultInstance()).getFindingsList());
+      } catch (Json.SyntaxException | IOException e) {
         missing.add("doctor.txt: " + e.getMessage());
       }
     }

@@ -35,7 +35,6 @@ import java.util.Map;
 
 /// `skein image …`
 public final class ImageCommands {
-  private static final String NONE = "<none>";
 
   /// Removing large images from a slow disk takes minutes.
   private static final int REMOVAL_SECONDS = 900;
@@ -58,10 +57,9 @@ public final class ImageCommands {
         .flags(
             Flag.bool("digests", "Show digests"),
             Filters.FILTER,
-            Filters.FORMAT.byDefault("table"),
+            Filters.FORMAT,
             Filters.NO_TRUNC,
             Filters.QUIET)
-        .arguments(0, 1)
         .naming(Naming.IMAGES)
         .examples("skein image ls", "skein image ls --filter dangling=true -q")
         .readOnly()
@@ -70,46 +68,49 @@ public final class ImageCommands {
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    Listing listing =
-        new Listing(
-                "{{.Repository}}\t{{.Tag}}\t"
-                    + (arguments.is("digests") ? "{{.Digest}}\t" : "")
-                    + "{{.ID}}\t{{.CreatedSince}}\t{{.Size}}",
-                "ID")
-            .fields("Repository", "Tag", "Digest")
-            .field("ID", "IMAGE ID")
-            .field("CreatedSince", "CREATED")
-            .field("CreatedAt", "CREATED AT")
-            .fields("Size", "Containers");
+    String digest = arguments.is("digests") ? "{{.Digest}}\t" : "";
+    String table = "{{.Repository}}\t{{.Tag}}\t" + digest + "{{.ID}}\t{{.CreatedSince}}\t{{.Size}}";
+    Listing<Named> listing =
+        new Listing<Named>(table, "ID")
+            .field("Repository", Named::repository)
+            .field("Tag", Named::tag)
+            .field("Digest", named -> named.id(true))
+            .field("ID", "IMAGE ID", named -> named.id(arguments.is("no-trunc")))
+            .field("CreatedSince", "CREATED", named -> Human.ago(named.created(), context.now()))
+            .field("CreatedAt", "CREATED AT", named -> named.created().toString())
+            .field("Size", named -> Human.bytes(Json.number(named.image(), "Size", 0)))
+            .field("Containers", named -> Json.text(named.image(), "Containers"));
     Map<String, List<String>> filters = Filters.of(arguments);
     arguments
         .positional()
         .forEach(name -> filters.computeIfAbsent("reference", _ -> new ArrayList<>()).add(name));
     for (JsonElement image : client.list(Query.of("/images/json").filters(filters).toString())) {
-      JsonArray tags = Json.array(image, "RepoTags");
-      for (JsonElement name : tags.isEmpty() ? Json.array(image, "RepoDigests") : tags) {
-        listing.add(row(image, name.getAsString(), arguments.is("no-trunc"), context.now()));
+      List<String> tags = Json.texts(image, "RepoTags");
+      for (String name : tags.isEmpty() ? Json.texts(image, "RepoDigests") : tags) {
+        listing.addRow(listing.row(new Named(image, name)));
       }
     }
-    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-    return ExitCode.SUCCESS;
+    return Filters.print(context, arguments, listing);
   }
 
-  private static JsonObject row(JsonElement image, String name, boolean full, Instant now) {
-    int digest = name.indexOf('@');
-    int tag = name.lastIndexOf(':');
-    String id = Json.text(image, "Id");
-    Instant created = Instant.ofEpochSecond(Json.number(image, "Created", 0));
-    JsonObject row = new JsonObject();
-    row.addProperty("Repository", name.substring(0, digest < 0 ? tag : digest));
-    row.addProperty("Tag", digest < 0 ? name.substring(tag + 1) : NONE);
-    row.addProperty("Digest", id);
-    row.addProperty("ID", full ? id : Human.shortId(id.substring(id.indexOf(':') + 1)));
-    row.addProperty("CreatedSince", Human.ago(created, now));
-    row.addProperty("CreatedAt", created.toString());
-    row.addProperty("Size", Human.bytes(Json.number(image, "Size", 0)));
-    row.addProperty("Containers", Json.text(image, "Containers"));
-    return row;
+  /// An image under one of its names, which has a tag or a digest.
+  private record Named(JsonElement image, String name) {
+    String repository() {
+      return name.substring(0, name.contains("@") ? name.indexOf('@') : name.lastIndexOf(':'));
+    }
+
+    String tag() {
+      return name.contains("@") ? "<none>" : name.substring(name.lastIndexOf(':') + 1);
+    }
+
+    String id(boolean full) {
+      String id = Json.text(image, "Id");
+      return full ? id : Human.shortId(id.substring(id.indexOf(':') + 1));
+    }
+
+    Instant created() {
+      return Instant.ofEpochSecond(Json.number(image, "Created", 0));
+    }
   }
 
   private static Leaf pull() {
@@ -117,30 +118,28 @@ public final class ImageCommands {
             "[OPTIONS] NAME[:TAG|@DIGEST]",
             "Download an image to this node, with your login for its registry.")
         .flags(Flag.bool("quiet", 'q', "Print only the image's name"))
-        .arguments(1, 1)
         .naming(Naming.IMAGES)
         .examples("skein image pull nginx:1.28")
-        .does(ImageCommands::download);
+        .calls(ImageCommands::download);
   }
 
-  private static int download(CommandContext context, Arguments arguments) throws IOException {
+  private static int download(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     if (!ImageName.isValid(arguments.argument(0))) {
       throw new UsageException("\"" + arguments.argument(0) + "\" is not a valid repository/tag");
     }
     ImageName name = ImageName.parse(arguments.argument(0));
-    try (EngineClient client = context.client()) {
-      client.useRegistryAuth(new LoginStore(context.environment()).get(name.host()));
-      var answer =
-          client.stream(
-              "POST", Query.of("/images/create").with("fromImage", name.toString()).toString());
-      var lines = new Json.Sequence(new InputStreamReader(answer.body(), StandardCharsets.UTF_8));
+    client.useRegistryAuth(new LoginStore(context.environment()).get(name.host()));
+    String target = Query.of("/images/create").with("fromImage", name.toString()).toString();
+    try (var answer =
+        new InputStreamReader(client.stream("POST", target).body(), StandardCharsets.UTF_8)) {
+      var lines = new Json.Sequence(answer);
       for (JsonElement line = lines.next(); line != null; line = lines.next()) {
         if (Json.at(line, "error") != null) {
           throw new FailureException(Json.text(line, "error"));
         }
         if (!arguments.is("quiet")) {
-          context.println(Json.text(line, "status"));
-          context.out().flush();
+          context.announce(Json.text(line, "status"));
         }
       }
     } catch (Json.SyntaxException e) {
@@ -153,18 +152,15 @@ public final class ImageCommands {
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] IMAGE [IMAGE...]", "Show everything about images, as JSON.")
         .flags(Inspection.FORMAT, Inspection.PRETTY)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.IMAGES)
         .examples("skein image inspect --format '{{json .Config.Env}}' nginx:1.28")
         .readOnly()
         .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "image",
-                    name -> client.object(Query.of("/images", name).path("/json").toString()),
-                    ImageCommands::pretty));
+            Inspection.of(
+                "image",
+                (client, _, name) ->
+                    client.object(Query.of("/images", name).path("/json").toString()),
+                ImageCommands::pretty));
   }
 
   private static String pretty(JsonObject image) {
@@ -178,37 +174,33 @@ public final class ImageCommands {
     sheet.lineIf("Command", words(image, "Config.Cmd"));
     sheet.lineIf("User", Json.text(image, "Config.User"));
     sheet.lineIf("Ports", String.join(" ", Json.object(image, "Config.ExposedPorts").keySet()));
-    sheet.map("Labels", Json.object(image, "Config.Labels"));
+    sheet.map("Labels", image, "Config.Labels");
     return sheet.toString();
   }
 
   private static String words(JsonObject image, String path) {
-    return String.join(
-        " ", Json.array(image, path).asList().stream().map(JsonElement::getAsString).toList());
+    return String.join(" ", Json.texts(image, path));
   }
 
   private static Leaf rm() {
     return Leaf.of(
             "[OPTIONS] IMAGE [IMAGE...]", "Remove images that no container uses from this node.")
         .flags(Flag.bool("force", 'f', "Also if a service names it, or it has several tags"))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.IMAGES)
         .examples("skein image rm nginx:1.27")
-        .does(
-            (context, arguments) -> {
-              String force = Boolean.toString(arguments.is("force"));
-              try (EngineClient client = context.client(REMOVAL_SECONDS)) {
-                return ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name ->
-                        printSteps(
-                            context,
-                            client
-                                .delete(Query.of("/images", name).with("force", force).toString())
-                                .getAsJsonArray()));
-              }
-            });
+        .calls(REMOVAL_SECONDS, ImageCommands::remove);
+  }
+
+  private static int remove(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    String force = Boolean.toString(arguments.is("force"));
+    return ForEachArgument.run(
+        context,
+        arguments.positional(),
+        name -> {
+          String target = Query.of("/images", name).with("force", force).toString();
+          printSteps(context, client.delete(target).getAsJsonArray());
+        });
   }
 
   private static void printSteps(CommandContext context, JsonArray steps) {
@@ -227,10 +219,11 @@ public final class ImageCommands {
             Filters.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
             Confirmation.FORCE)
         .examples("skein image prune --all --filter until=720h")
-        .does(ImageCommands::removeUnused);
+        .calls(REMOVAL_SECONDS, ImageCommands::removeUnused);
   }
 
-  private static int removeUnused(CommandContext context, Arguments arguments) throws IOException {
+  private static int removeUnused(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     boolean all = arguments.is("all");
     if (Confirmation.ask(
         context,
@@ -238,13 +231,11 @@ public final class ImageCommands {
         "This will remove all unused images" + (all ? "." : " without a tag."))) {
       Map<String, List<String>> filters = Filters.of(arguments);
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
-      try (EngineClient client = context.client(REMOVAL_SECONDS)) {
-        JsonElement removed =
-            client.post(Query.of("/images/prune").filters(filters).toString(), null);
-        printSteps(context, Json.array(removed, "ImagesDeleted"));
-        context.println(
-            "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
-      }
+      JsonElement removed =
+          client.post(Query.of("/images/prune").filters(filters).toString(), null);
+      printSteps(context, Json.array(removed, "ImagesDeleted"));
+      context.println(
+          "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));
     }
     return ExitCode.SUCCESS;
   }

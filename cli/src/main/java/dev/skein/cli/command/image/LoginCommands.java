@@ -32,9 +32,8 @@ public final class LoginCommands {
             Flag.string("username", 'u', "string", "Name of the user"),
             Flag.string("password", 'p', "string", "Password or access token"),
             Flag.bool("password-stdin", "Read the password from standard input"))
-        .arguments(0, 1)
         .examples("skein login", "skein login -u deploy --password-stdin ghcr.io < token.txt")
-        .does(LoginCommands::logIn);
+        .calls(LoginCommands::logIn);
   }
 
   private static String host(Arguments arguments) {
@@ -42,7 +41,8 @@ public final class LoginCommands {
         arguments.positional().isEmpty() ? "" : UserText.pasted(arguments.argument(0)));
   }
 
-  private static int logIn(CommandContext context, Arguments arguments) throws IOException {
+  private static int logIn(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     if (arguments.is("password-stdin")
         && (arguments.has("password") || !arguments.has("username"))) {
       throw new UsageException(
@@ -61,9 +61,7 @@ public final class LoginCommands {
     login.addProperty("username", user);
     login.addProperty("password", password);
     login.addProperty("serveraddress", host(arguments));
-    try (EngineClient client = context.client()) {
-      client.post("/auth", login);
-    }
+    client.post("/auth", login);
     store
         .put(host(arguments), user, password)
         .ifPresent(
@@ -104,7 +102,6 @@ public final class LoginCommands {
     return Leaf.of(
             "[SERVER]",
             "Forget the login for a registry, by default Docker Hub. Services keep theirs.")
-        .arguments(0, 1)
         .examples("skein logout ghcr.io")
         .does(
             (context, arguments) -> {

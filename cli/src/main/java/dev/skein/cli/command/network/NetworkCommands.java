@@ -1,14 +1,15 @@
 package dev.skein.cli.command.network;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.doctor.NetworkDoctor;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -22,12 +23,10 @@ import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 
 /// `skein network …`
 public final class NetworkCommands {
-  private static final int SHORT_ID = 12;
 
   private NetworkCommands() {}
 
@@ -45,39 +44,27 @@ public final class NetworkCommands {
 
   private static Leaf ls() {
     return Leaf.of("[OPTIONS]", "List the networks. A worker lists only those that it has joined.")
-        .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.NO_TRUNC, Filters.QUIET)
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.NO_TRUNC, Filters.QUIET)
         .examples("skein network ls", "skein network ls --filter dangling=true -q")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              Listing listing =
-                  new Listing("{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}", "ID")
-                      .field("ID", "NETWORK ID")
-                      .fields("Name", "Driver", "Scope", "IPv6", "Internal", "Labels")
-                      .field("CreatedAt", "CREATED AT");
-              client.each(
-                  Query.of("/networks").filters(Filters.of(arguments)).toString(),
-                  network -> listing.add(row(network, arguments.is("no-trunc"))));
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
-            });
+        .calls(NetworkCommands::list);
   }
 
-  private static JsonObject row(JsonElement network, boolean whole) {
-    JsonObject row = new JsonObject();
-    String id = Json.text(network, "Id");
-    row.addProperty("ID", whole || id.length() <= SHORT_ID ? id : id.substring(0, SHORT_ID));
-    for (String field : List.of("Name", "Driver", "Scope", "Internal")) {
-      row.addProperty(field, Json.text(network, field));
-    }
-    row.addProperty("IPv6", Json.text(network, "EnableIPv6"));
-    row.addProperty("CreatedAt", Json.text(network, "Created"));
-    List<String> labels = new ArrayList<>();
-    Json.object(network, "Labels")
-        .asMap()
-        .forEach((key, value) -> labels.add(key + "=" + value.getAsString()));
-    row.addProperty("Labels", String.join(",", labels));
-    return row;
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    boolean full = arguments.is("no-trunc");
+    Listing<JsonElement> listing =
+        new Listing<JsonElement>("{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}", "ID")
+            .field("ID", "NETWORK ID", network -> Human.id(Json.text(network, "Id"), full))
+            .field("Name", network -> Json.text(network, "Name"))
+            .field("Driver", network -> Json.text(network, "Driver"))
+            .field("Scope", network -> Json.text(network, "Scope"))
+            .field("IPv6", network -> Json.text(network, "EnableIPv6"))
+            .field("Internal", network -> Json.text(network, "Internal"))
+            .field("Labels", network -> String.join(",", Json.pairs(network, "Labels")))
+            .field("CreatedAt", "CREATED AT", network -> Json.text(network, "Created"))
+            .addAll(client.list(Filters.target("/networks", arguments)));
+    return Filters.print(context, arguments, listing);
   }
 
   private static Leaf inspect() {
@@ -86,22 +73,16 @@ public final class NetworkCommands {
             Inspection.FORMAT,
             Inspection.PRETTY,
             Flag.bool("verbose", 'v', "Also show the services, and their tasks on all nodes"))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NETWORKS)
         .examples("skein network inspect --pretty backend")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              String verbose = Boolean.toString(arguments.is("verbose") || arguments.is("pretty"));
-              return Inspection.run(
-                  context,
-                  arguments,
-                  "network",
-                  name ->
-                      client.object(
-                          Query.of("/networks", name).with("verbose", verbose).toString()),
-                  NetworkCommands::pretty);
-            });
+        .calls(Inspection.of("network", NetworkCommands::fetch, NetworkCommands::pretty));
+  }
+
+  private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
+      throws IOException {
+    String verbose = Boolean.toString(arguments.is("verbose") || arguments.is("pretty"));
+    return client.object(Query.of("/networks", name).with("verbose", verbose).toString());
   }
 
   private static String pretty(JsonObject network) {
@@ -110,8 +91,8 @@ public final class NetworkCommands {
     for (String field : List.of("Name", "Driver", "Created", "Attachable", "Internal", "Ingress")) {
       sheet.line(field, Json.text(network, field));
     }
-    sheet.map("Labels", Json.object(network, "Labels"));
-    sheet.map("Options", Json.object(network, "Options"));
+    sheet.map("Labels", network, "Labels");
+    sheet.map("Options", network, "Options");
     for (JsonElement subnet : Json.array(network, "IPAM.Config")) {
       sheet.line("Subnet", Json.text(subnet, "Subnet"));
       sheet.innerIf("Gateway", Json.text(subnet, "Gateway"));
@@ -132,7 +113,6 @@ public final class NetworkCommands {
     return Leaf.of(
             "[OPTIONS] NETWORK [NETWORK...]", "Remove networks that no service or container uses.")
         .flags(Flag.bool("force", 'f', "Do not fail if a network does not exist"))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NETWORKS)
         .examples("skein network rm backend")
         .calls(
@@ -169,12 +149,12 @@ public final class NetworkCommands {
                   "This will remove all networks that no service or container uses.")) {
                 return ExitCode.SUCCESS;
               }
-              String target = Query.of("/networks/prune").filters(Filters.of(arguments)).toString();
-              JsonArray deleted = Json.array(client.post(target, null), "NetworksDeleted");
+              JsonElement pruned = client.post(Filters.target("/networks/prune", arguments), null);
+              List<String> deleted = Json.texts(pruned, "NetworksDeleted");
               if (!deleted.isEmpty()) {
                 context.println("Deleted Networks:");
               }
-              deleted.forEach(name -> context.println(name.getAsString()));
+              deleted.forEach(context::println);
               return ExitCode.SUCCESS;
             });
   }

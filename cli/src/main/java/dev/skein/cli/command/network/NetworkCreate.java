@@ -39,7 +39,6 @@ final class NetworkCreate {
             Flag.list(
                     "opt", 'o', "list", "Option: encrypted, or com.docker.network.driver.mtu=BYTES")
                 .reading(KeyValue::parse))
-        .arguments(1, 1)
         .examples(
             "skein network create backend",
             "skein network create --attachable --subnet 10.20.0.0/16 proxy",
@@ -51,17 +50,13 @@ final class NetworkCreate {
       throws IOException {
     JsonObject spec = new JsonObject();
     spec.addProperty("Name", arguments.argument(0));
-    spec.addProperty("Driver", arguments.has("driver") ? arguments.text("driver") : "overlay");
+    spec.addProperty("Driver", arguments.text("driver", "overlay"));
     spec.addProperty("Attachable", arguments.is("attachable"));
     spec.addProperty("Internal", arguments.is("internal"));
     spec.addProperty("Ingress", arguments.is("ingress"));
     spec.addProperty("EnableIPv6", arguments.is("ipv6"));
-    for (KeyValue label : arguments.all("label", KeyValue.class)) {
-      Json.make(spec, "Labels").addProperty(label.key(), label.value());
-    }
-    for (KeyValue option : arguments.all("opt", KeyValue.class)) {
-      Json.make(spec, "Options").addProperty(option.key(), option.value());
-    }
+    arguments.copyPairs("label", spec, "Labels");
+    arguments.copyPairs("opt", spec, "Options");
     Json.make(spec, "IPAM").add("Config", subnets(arguments));
     JsonElement created = client.post("/networks/create", spec);
     if (!Json.text(created, "Warning").isEmpty()) {
@@ -91,12 +86,9 @@ final class NetworkCreate {
   private static JsonObject subnetOf(JsonArray subnets, String address) {
     var first = NumericAddress.parse(address.split("/", 2)[0]);
     for (JsonElement subnet : subnets) {
-      try {
-        if (first.filter(Cidr.parse(Json.text(subnet, "Subnet"))::contains).isPresent()) {
-          return subnet.getAsJsonObject();
-        }
-      } catch (IllegalArgumentException e) {
-        throw new UsageException(String.valueOf(e.getMessage()));
+      Cidr range = UsageException.unless(() -> Cidr.parse(Json.text(subnet, "Subnet")));
+      if (first.filter(range::contains).isPresent()) {
+        return subnet.getAsJsonObject();
       }
     }
     throw new UsageException("no matching subnet for " + address + ": name one with --subnet");
@@ -105,11 +97,8 @@ final class NetworkCreate {
   private static void setOnce(JsonObject parent, String field, String value) {
     if (parent.has(field)) {
       throw new UsageException(
-          value
-              + " is one too many: the subnet's "
-              + field
-              + " is "
-              + parent.get(field).getAsString());
+          "%s is one too many: the subnet's %s is %s"
+              .formatted(value, field, parent.get(field).getAsString()));
     }
     parent.addProperty(field, value);
   }

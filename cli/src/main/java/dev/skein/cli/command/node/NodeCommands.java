@@ -47,21 +47,18 @@ public final class NodeCommands {
             "[OPTIONS] [NODE...]",
             "List the tasks on nodes; without a name, on the node that answers.")
         .flags(TaskListing.FLAGS)
-        .arguments(0, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node ps", "skein node ps --filter desired-state=running node-2")
         .readOnly()
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               List<String> nodes =
                   arguments.positional().isEmpty() ? List.of("self") : arguments.positional();
-              try (EngineClient client = context.client()) {
-                TaskListing listing = new TaskListing(context, client, arguments);
-                for (String node : nodes) {
-                  listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
-                }
-                listing.print();
+              TaskListing listing = new TaskListing(context, client, arguments);
+              for (String node : nodes) {
+                listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
               }
+              listing.print();
               return ExitCode.SUCCESS;
             });
   }
@@ -71,7 +68,6 @@ public final class NodeCommands {
             "NODE",
             "Hand leadership over to a manager, for example before the leader's machine is"
                 + " restarted: no write has to wait for an election.")
-        .arguments(1, 1)
         .naming(Naming.NODES)
         .examples("skein node lead node-2")
         .calls(
@@ -88,11 +84,7 @@ public final class NodeCommands {
   static JsonElement post(EngineClient client, JsonObject node, JsonObject spec)
       throws IOException {
     return client.post(
-        Query.of("/nodes", Json.text(node, "ID"))
-            .path("/update")
-            .with("version", Json.number(node, "Version.Index", 0))
-            .toString(),
-        spec);
+        Query.of("/nodes", Json.text(node, "ID")).path("/update").version(node).toString(), spec);
   }
 
   static Leaf update() {
@@ -110,7 +102,6 @@ public final class NodeCommands {
             Flag.list("label-rm", "list", "Remove a label by its key"),
             SwarmCommands.EPHEMERAL,
             SwarmCommands.EPHEMERAL_AFTER)
-        .arguments(1, 1)
         .naming(Naming.NODES)
         .examples(
             "skein node update --availability drain --drain-deadline 5m node-2",
@@ -144,15 +135,12 @@ public final class NodeCommands {
         throw new FailureException("key " + key + " doesn't exist in node's labels");
       }
     }
-    for (KeyValue label : arguments.all("label-add", KeyValue.class)) {
-      labels.addProperty(label.key(), label.value());
-    }
+    arguments.copyPairs("label-add", spec, "Labels");
   }
 
   static Leaf rm() {
     return Leaf.of("[OPTIONS] NODE [NODE...]", "Remove nodes from the swarm.")
         .flags(Flag.bool("force", 'f', "Remove a node although it is not down"))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node rm node-3", "skein node rm --force node-3")
         .calls(ForEachArgument.removing("/nodes"));

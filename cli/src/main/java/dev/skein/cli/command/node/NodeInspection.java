@@ -18,27 +18,21 @@ final class NodeInspection {
   static Leaf leaf() {
     return Leaf.of("[OPTIONS] self|NODE [NODE...]", "Show everything about nodes, as JSON.")
         .flags(Inspection.FORMAT, Inspection.PRETTY)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples(
             "skein node inspect self --pretty",
             "skein node inspect --format '{{.Status.Addr}}' node-2")
         .readOnly()
         .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "node",
-                    name -> NodeLookup.get(client, name),
-                    NodeInspection::pretty));
+            Inspection.of(
+                "node", (client, _, name) -> NodeLookup.get(client, name), NodeInspection::pretty));
   }
 
   static String pretty(JsonObject node) {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(node, "ID"));
     sheet.lineIf("Name", Json.text(node, "Spec.Name"));
-    sheet.map("Labels", Json.object(node, "Spec.Labels"));
+    sheet.map("Labels", node, "Spec.Labels");
     sheet.line("Hostname", Json.text(node, "Description.Hostname"));
     sheet.line("Joined at", Json.text(node, "CreatedAt"));
     sheet.heading("Status");
@@ -53,11 +47,8 @@ final class NodeInspection {
       sheet.inner("Raft Status", Human.capital(Json.text(node, "ManagerStatus.Reachability")));
       sheet.inner("Leader", Json.flag(node, "ManagerStatus.Leader") ? "Yes" : "No");
     }
-    String problem = Json.text(node, "ManagerProblem");
-    if (!problem.isEmpty()) {
-      sheet.heading("Manager Status");
-      sheet.inner("Not Yet", problem);
-    }
+    sheet.section("Manager Status");
+    sheet.innerIf("Not Yet", Json.text(node, "ManagerProblem"));
     sheet.heading("Platform");
     sheet.inner("Operating System", Json.text(node, "Description.Platform.OS"));
     sheet.inner("Architecture", Json.text(node, "Description.Platform.Architecture"));
@@ -74,7 +65,7 @@ final class NodeInspection {
     }
     sheet.line("Engine Version", Json.text(node, "Description.Engine.EngineVersion"));
     sheet.lineIf("Feature Level", Json.text(node, "Description.FeatureLevel"));
-    sheet.map("Engine Labels", Json.object(node, "Description.Engine.Labels"));
+    sheet.map("Engine Labels", node, "Description.Engine.Labels");
     for (JsonElement capability : Json.array(node, "Description.Capabilities")) {
       if (!Json.flag(capability, "Available")) {
         sheet.line(

@@ -1,21 +1,17 @@
 package dev.skein.cli.command.node;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.format.NaturalOrder;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.List;
 
 /// `skein node ls`
 final class NodeListing {
@@ -27,7 +23,7 @@ final class NodeListing {
 
   static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "List the nodes of the swarm.")
-        .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
         .examples(
             "skein node ls",
             "skein node ls --filter role=manager",
@@ -38,41 +34,30 @@ final class NodeListing {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    List<JsonObject> nodes = new ArrayList<>();
-    JsonObject info = new JsonObject();
-    for (JsonElement node :
-        client.list(Query.of("/nodes").filters(Filters.of(arguments)).toString())) {
-      nodes.add(node.getAsJsonObject());
-    }
-    if (!arguments.is("quiet") || arguments.has("format")) {
-      info = client.object("/info");
-    }
-    // Not Comparator.comparing: the startup cache can't hold its lambda.
-    nodes.sort(
-        (a, b) ->
-            NaturalOrder.INSTANCE.compare(
-                Json.text(a, "Description.Hostname"), Json.text(b, "Description.Hostname")));
-    Listing listing = listing();
-    for (JsonObject node : nodes) {
-      listing.add(row(node, info));
-    }
-    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-    return ExitCode.SUCCESS;
+    JsonArray nodes = client.list(Filters.target("/nodes", arguments));
+    boolean idsOnly = arguments.is("quiet") && !arguments.has("format");
+    JsonObject info = idsOnly ? new JsonObject() : client.object("/info");
+    return Filters.print(context, arguments, listing(info).addAll(nodes).sortBy("Hostname"));
   }
 
-  private static Listing listing() {
-    return new Listing(TABLE, "ID")
-        .fields("ID")
-        .field("Self", "")
-        .fields("Hostname", "Status", "Availability")
-        .field("ManagerStatus", "MANAGER STATUS")
-        .field("EngineVersion", "ENGINE VERSION")
-        .field("FeatureLevel", "FEATURE LEVEL")
-        .field("TLSStatus", "TLS STATUS")
-        .fields("Address");
+  private static Listing<JsonElement> listing(JsonObject info) {
+    return new Listing<JsonElement>(TABLE, "ID")
+        .field("ID", node -> Json.text(node, "ID"))
+        .field("Self", "", node -> Json.text(node, "ID").equals(Json.text(info, "Swarm.NodeID")))
+        .field("Hostname", node -> Json.text(node, "Description.Hostname"))
+        .field("Status", node -> Human.capital(Json.text(node, "Status.State")))
+        .field("Availability", node -> Human.capital(Json.text(node, "Spec.Availability")))
+        .field("ManagerStatus", "MANAGER STATUS", NodeListing::managerStatus)
+        .field(
+            "EngineVersion",
+            "ENGINE VERSION",
+            node -> Json.text(node, "Description.Engine.EngineVersion"))
+        .field("FeatureLevel", "FEATURE LEVEL", node -> Json.text(node, "Description.FeatureLevel"))
+        .field("TLSStatus", "TLS STATUS", node -> tlsStatus(node, info))
+        .field("Address", node -> Json.text(node, "Status.Addr"));
   }
 
-  private static String managerStatus(JsonObject node) {
+  private static String managerStatus(JsonElement node) {
     if (Json.at(node, "ManagerStatus") == null) {
       return Json.text(node, "Spec.Role").equals("manager") ? "Pending" : "";
     }
@@ -81,28 +66,12 @@ final class NodeListing {
         : Human.capital(Json.text(node, "ManagerStatus.Reachability"));
   }
 
-  private static String tlsStatus(JsonObject node, JsonObject info) {
+  private static String tlsStatus(JsonElement node, JsonObject info) {
     String has = Json.text(node, "Description.TLSInfo.TrustRoot");
     String wanted = Json.text(info, "Swarm.Cluster.TLSInfo.TrustRoot");
     if (has.isEmpty() || wanted.isEmpty()) {
       return "Unknown";
     }
     return has.equals(wanted) ? "Ready" : "Needs Rotation";
-  }
-
-  private static JsonObject row(JsonObject node, JsonObject info) {
-    JsonObject row = new JsonObject();
-    String id = Json.text(node, "ID");
-    row.addProperty("ID", id);
-    row.addProperty("Self", id.equals(Json.text(info, "Swarm.NodeID")));
-    row.addProperty("Hostname", Json.text(node, "Description.Hostname"));
-    row.addProperty("Status", Human.capital(Json.text(node, "Status.State")));
-    row.addProperty("Availability", Human.capital(Json.text(node, "Spec.Availability")));
-    row.addProperty("ManagerStatus", managerStatus(node));
-    row.addProperty("EngineVersion", Json.text(node, "Description.Engine.EngineVersion"));
-    row.addProperty("FeatureLevel", Json.text(node, "Description.FeatureLevel"));
-    row.addProperty("TLSStatus", tlsStatus(node, info));
-    row.addProperty("Address", Json.text(node, "Status.Addr"));
-    return row;
   }
 }

@@ -41,7 +41,6 @@ final class NodeRoles {
   private static Leaf change(String description, String word, String role) {
     return Leaf.of("[OPTIONS] NODE [NODE...]", description)
         .flags(DETACH)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.NODES)
         .examples("skein node " + word + " node-2 node-3")
         .calls(

@@ -1,5 +1,7 @@
 package dev.skein.cli.command.service;
 
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -17,7 +19,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -25,7 +26,6 @@ import java.util.function.Function;
 /// The options that only services of images have, and their effect on a spec.
 final class ContainerFlags {
 
-  private static final String CONTAINER = "TaskTemplate.ContainerSpec.";
   private static final int PROFILE_BYTES_MAX = 64 << 10;
 
   /// An option that fills a list of the spec; `update` has it as `-add` and `-rm`.
@@ -77,19 +77,6 @@ final class ContainerFlags {
               "Devices",
               "PathOnHost",
               ContainerValues::device));
-
-  private static final Map<String, String> SWITCHES =
-      Map.of(
-          "init",
-          CONTAINER + "Init",
-          "tty",
-          CONTAINER + "TTY",
-          "interactive",
-          CONTAINER + "OpenStdin",
-          "read-only",
-          CONTAINER + "ReadOnly",
-          "volume-roaming",
-          "VolumeRoaming");
 
   private ContainerFlags() {}
 
@@ -194,36 +181,28 @@ final class ContainerFlags {
   /// Applies the given options.
   static void apply(JsonObject spec, Arguments arguments) {
     LISTS.forEach(option -> edit(spec, arguments, option));
-    SWITCHES.forEach(
-        (flag, path) -> {
-          if (arguments.has(flag)) {
-            set(spec, path, new JsonPrimitive(arguments.is(flag)));
-          }
-        });
+    arguments.copy("init", spec, CONTAINER + "Init");
+    arguments.copy("tty", spec, CONTAINER + "TTY");
+    arguments.copy("interactive", spec, CONTAINER + "OpenStdin");
+    arguments.copy("read-only", spec, CONTAINER + "ReadOnly");
+    arguments.copy("volume-roaming", spec, "VolumeRoaming");
     arguments.remove(
         "sysctl-rm",
         gone -> Json.object(spec, CONTAINER + "Sysctls").remove(gone.split("=", 2)[0]) != null);
-    put(spec, CONTAINER + "Sysctls", arguments.all("sysctl", KeyValue.class));
-    put(spec, CONTAINER + "Sysctls", arguments.all("sysctl-add", KeyValue.class));
+    arguments.copyPairs("sysctl", spec, CONTAINER + "Sysctls");
+    arguments.copyPairs("sysctl-add", spec, CONTAINER + "Sysctls");
     capabilities(spec, arguments.texts("cap-add"), arguments.texts("cap-drop"));
     for (JsonObject field : arguments.all("security-opt", JsonObject.class)) {
       Json.make(spec, CONTAINER + "Privileges").asMap().putAll(field.asMap());
     }
-    Long score = arguments.get("oom-score-adj", Long.class);
-    if (score != null) {
-      set(spec, CONTAINER + "OomScoreAdj", new JsonPrimitive(score));
-    }
-    String isolation = arguments.text("isolation");
-    if (isolation != null) {
-      set(spec, CONTAINER + "Isolation", new JsonPrimitive(isolation));
-    }
-    String driver = arguments.text("log-driver");
-    if (driver != null) {
+    arguments.copy("oom-score-adj", spec, CONTAINER + "OomScoreAdj");
+    arguments.copy("isolation", spec, CONTAINER + "Isolation");
+    if (arguments.has("log-driver")) {
       // The old driver's options go with it.
-      set(spec, "TaskTemplate.LogDriver", new JsonObject());
-      set(spec, "TaskTemplate.LogDriver.Name", new JsonPrimitive(driver));
+      Json.make(spec, "TaskTemplate").remove("LogDriver");
+      arguments.copy("log-driver", spec, "TaskTemplate.LogDriver.Name");
     }
-    put(spec, "TaskTemplate.LogDriver.Options", arguments.all("log-opt", KeyValue.class));
+    arguments.copyPairs("log-opt", spec, "TaskTemplate.LogDriver.Options");
   }
 
   private static void edit(JsonObject spec, Arguments arguments, ListOption option) {
@@ -245,7 +224,7 @@ final class ContainerFlags {
       }
     }
     if (!entries.isEmpty()) {
-      set(spec, CONTAINER + option.path, array);
+      Json.set(spec, CONTAINER + option.path, array);
     }
   }
 
@@ -287,30 +266,18 @@ final class ContainerFlags {
         added.add(name);
       }
     }
-    Map.of("CapabilityAdd", added, "CapabilityDrop", dropped)
-        .forEach(
-            (field, names) -> {
-              JsonArray array = new JsonArray();
-              names.stream().filter(name -> !name.equals("RESET")).forEach(array::add);
-              set(spec, CONTAINER + field, array);
-            });
+    added.remove("RESET");
+    dropped.remove("RESET");
+    Json.set(spec, CONTAINER + "CapabilityAdd", List.copyOf(added));
+    Json.set(spec, CONTAINER + "CapabilityDrop", List.copyOf(dropped));
   }
 
   private static Set<String> kept(JsonObject spec, String field, List<String> given) {
     Set<String> names = new TreeSet<>();
     if (!given.contains("RESET")) {
-      Json.array(spec, CONTAINER + field)
-          .forEach(name -> names.add(ContainerValues.capability(name.getAsString())));
+      Json.texts(spec, CONTAINER + field)
+          .forEach(name -> names.add(ContainerValues.capability(name)));
     }
     return names;
-  }
-
-  private static void put(JsonObject spec, String path, List<KeyValue> pairs) {
-    pairs.forEach(pair -> Json.make(spec, path).addProperty(pair.key(), pair.value()));
-  }
-
-  private static void set(JsonObject spec, String path, JsonElement value) {
-    int dot = path.lastIndexOf('.');
-    (dot < 0 ? spec : Json.make(spec, path.substring(0, dot))).add(path.substring(dot + 1), value);
   }
 }

@@ -30,32 +30,21 @@ final class ContainerSheet {
             "DNSConfig.Nameservers",
             "DNSConfig.Search",
             "DNSConfig.Options")) {
-      List<String> values =
-          Json.array(container, field).asList().stream().map(JsonElement::getAsString).toList();
-      sheet.innerIf(field.replace("Config.", " "), String.join(", ", values));
+      sheet.innerIf(field.replace("Config.", " "), String.join(", ", Json.texts(container, field)));
     }
     for (JsonElement limit : Json.array(container, "Ulimits")) {
-      sheet.inner(
-          "Ulimit",
-          Json.text(limit, "Name")
-              + "="
-              + Json.number(limit, "Soft", 0)
-              + ":"
-              + Json.number(limit, "Hard", 0));
+      String bounds = Json.number(limit, "Soft", 0) + ":" + Json.number(limit, "Hard", 0);
+      sheet.inner("Ulimit", Json.text(limit, "Name") + "=" + bounds);
     }
     Json.array(container, "Devices")
         .forEach(device -> sheet.inner("Device", Json.text(device, "PathOnHost")));
     for (JsonElement mount : Json.array(container, "Mounts")) {
       String source = (Json.text(mount, "Type") + " " + Json.text(mount, "Source")).strip();
-      sheet.inner(
-          "Mount",
-          source
-              + " at "
-              + Json.text(mount, "Target")
-              + (Json.flag(mount, "ReadOnly") ? ", read-only" : ""));
+      String access = Json.flag(mount, "ReadOnly") ? ", read-only" : "";
+      sheet.inner("Mount", source + " at " + Json.text(mount, "Target") + access);
     }
     sheet.innerIf("Log Driver", Json.text(template, "LogDriver.Name"));
-    sheet.map("Log Options", Json.object(template, "LogDriver.Options"));
-    sheet.map("Sysctls", Json.object(container, "Sysctls"));
+    sheet.map("Log Options", template, "LogDriver.Options");
+    sheet.map("Sysctls", container, "Sysctls");
   }
 }

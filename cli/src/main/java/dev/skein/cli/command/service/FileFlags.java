@@ -1,10 +1,11 @@
 package dev.skein.cli.command.service;
 
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -18,7 +19,7 @@ import java.util.List;
 
 /// The options that give a service secrets and configs.
 public final class FileFlags {
-  private static final String CONTAINER = "TaskTemplate.ContainerSpec";
+
   private static final List<String> NOUNS = List.of("secret", "config");
 
   private FileFlags() {}
@@ -65,13 +66,13 @@ public final class FileFlags {
       for (FileOption option : added) {
         references.add(reference(noun, option, client));
       }
-      Json.make(spec, CONTAINER).add(Human.capital(noun) + "s", references);
+      Json.set(spec, CONTAINER + Human.capital(noun) + "s", references);
     }
   }
 
   private static JsonObject reference(String noun, FileOption option, EngineClient client)
       throws IOException {
-    JsonObject found = client.object(Query.of("/" + noun + "s", option.source()).toString());
+    JsonObject found = client.object("/" + noun + "s", option.source());
     String name = Json.text(found, "Spec.Name");
     // The daemon also takes the beginning of an id, which could be that of any other secret.
     if (!name.equalsIgnoreCase(option.source())
@@ -92,11 +93,8 @@ public final class FileFlags {
 
   static void show(JsonObject spec, PrettyFields sheet) {
     for (String noun : NOUNS) {
-      JsonArray references = references(spec, noun);
-      if (!references.isEmpty()) {
-        sheet.heading(Human.capital(noun) + "s");
-      }
-      for (JsonElement reference : references) {
+      sheet.section(Human.capital(noun) + "s");
+      for (JsonElement reference : references(spec, noun)) {
         sheet.inner("Target", Json.text(reference, "File.Name"));
         sheet.inner(" Source", name(reference, noun));
       }
@@ -104,7 +102,7 @@ public final class FileFlags {
   }
 
   private static JsonArray references(JsonObject spec, String noun) {
-    return Json.array(spec, CONTAINER + "." + Human.capital(noun) + "s");
+    return Json.array(spec, CONTAINER + Human.capital(noun) + "s");
   }
 
   private static String name(JsonElement reference, String noun) {

@@ -1,6 +1,5 @@
 package dev.skein.cli.command.service;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
@@ -34,17 +33,15 @@ final class HealthFlags {
             "port",
             "A task is healthy when it takes a connection to this target port",
             HealthFlags::tcp),
-        duration("health-interval", "Time between two probes", "30s"),
-        duration("health-timeout", "How long a probe may take", "30s"),
+        Flag.duration("health-interval", "Time between two probes").byDefault("30s"),
+        Flag.duration("health-timeout", "How long a probe may take").byDefault("30s"),
         Flag.uint("health-retries", "Consecutive failures that make a task unhealthy")
             .byDefault("3"),
-        duration("health-start-period", "How long failures after the start do not count", "0s"),
-        duration("health-start-interval", "Time between two probes in the start period", "5s"),
+        Flag.duration("health-start-period", "How long failures after the start do not count")
+            .byDefault("0s"),
+        Flag.duration("health-start-interval", "Time between two probes in the start period")
+            .byDefault("5s"),
         Flag.bool("no-healthcheck", "Disable health checks, also the image's own"));
-  }
-
-  private static Flag duration(String name, String description, String unset) {
-    return Flag.duration(name, description).byDefault(unset);
   }
 
   private static List<String> http(String text) {
@@ -80,21 +77,17 @@ final class HealthFlags {
           arguments.warn("--" + flag.name() + " has no effect with --no-healthcheck");
         }
       }
-      JsonObject none = new JsonObject();
-      none.add("Test", array(List.of("NONE")));
-      Json.make(spec, "TaskTemplate.ContainerSpec").add("Healthcheck", none);
+      Json.set(spec, CHECK, new JsonObject());
+      Json.set(spec, CHECK + ".Test", List.of("NONE"));
       return;
     }
     String command = arguments.text("health-cmd");
     if (command != null) {
-      set(spec, command.isEmpty() ? List.of() : List.of("CMD-SHELL", command));
+      Json.set(
+          spec, CHECK + ".Test", command.isEmpty() ? List.of() : List.of("CMD-SHELL", command));
     }
-    for (String flag : List.of("health-http", "health-tcp")) {
-      List<?> test = arguments.get(flag, List.class);
-      if (test != null) {
-        set(spec, test);
-      }
-    }
+    arguments.copy("health-http", spec, CHECK + ".Test");
+    arguments.copy("health-tcp", spec, CHECK + ".Test");
     number(spec, arguments, "health-interval", "Interval");
     number(spec, arguments, "health-timeout", "Timeout");
     number(spec, arguments, "health-retries", "Retries");
@@ -102,27 +95,14 @@ final class HealthFlags {
     number(spec, arguments, "health-start-interval", "StartInterval");
   }
 
-  private static void set(JsonObject spec, List<?> test) {
-    Json.make(spec, CHECK).add("Test", array(test));
-  }
-
-  private static JsonArray array(List<?> words) {
-    JsonArray array = new JsonArray();
-    words.forEach(word -> array.add(String.valueOf(word)));
-    return array;
-  }
-
   private static void number(JsonObject spec, Arguments arguments, String flag, String field) {
-    Long value = arguments.get(flag, Long.class);
-    if (value != null) {
-      if (array(List.of("NONE")).equals(Json.at(spec, CHECK + ".Test"))) {
-        arguments.warn(
-            "--"
-                + flag
-                + " has no effect, because the service has --no-healthcheck: give it a check"
-                + " too, with --health-cmd, --health-http or --health-tcp");
-      }
-      Json.make(spec, CHECK).addProperty(field, value);
+    if (arguments.has(flag) && Json.texts(spec, CHECK + ".Test").equals(List.of("NONE"))) {
+      arguments.warn(
+          "--"
+              + flag
+              + " has no effect, because the service has --no-healthcheck: give it a check"
+              + " too, with --health-cmd, --health-http or --health-tcp");
     }
+    arguments.copy(flag, spec, CHECK + "." + field);
   }
 }

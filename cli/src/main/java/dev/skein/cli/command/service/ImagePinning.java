@@ -58,7 +58,7 @@ final class ImagePinning {
     String when = when(arguments);
     boolean given = before.isEmpty() || arguments.has("image");
     if (when.equals("changed") && isSame(image, before)) {
-      setImage(spec, before);
+      Json.set(spec, IMAGE, before);
     } else if (given) {
       Json.object(spec, "TaskTemplate.Placement").remove("Platforms");
       if (!when.equals("never")) {
@@ -70,14 +70,10 @@ final class ImagePinning {
   }
 
   private static String when(Arguments arguments) {
-    String when = arguments.text("resolve-image");
-    if (!arguments.is("no-resolve-image")) {
-      return when == null ? "" : when;
-    }
-    if (when != null) {
+    if (arguments.is("no-resolve-image") && arguments.has("resolve-image")) {
       throw new UsageException("--no-resolve-image does not go with --resolve-image");
     }
-    return "never";
+    return arguments.text("resolve-image", arguments.is("no-resolve-image") ? "never" : "");
   }
 
   private static boolean isSame(String image, String before) {
@@ -117,12 +113,10 @@ final class ImagePinning {
       }
       return;
     }
-    setImage(
-        spec, ImageName.parse(image).withDigest(Json.text(found, "Descriptor.digest")).familiar());
+    Json.set(
+        spec,
+        IMAGE,
+        ImageName.parse(image).withDigest(Json.text(found, "Descriptor.digest")).familiar());
     Json.make(spec, "TaskTemplate.Placement").add("Platforms", Json.array(found, "Platforms"));
-  }
-
-  private static void setImage(JsonObject spec, String image) {
-    Json.make(spec, "TaskTemplate.ContainerSpec").addProperty("Image", image);
   }
 }

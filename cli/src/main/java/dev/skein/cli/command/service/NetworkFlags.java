@@ -4,7 +4,6 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
@@ -70,9 +69,7 @@ final class NetworkFlags {
     if (!networks.isEmpty()) {
       Json.make(spec, "TaskTemplate").add("Networks", networks);
     }
-    if (arguments.has("endpoint-mode")) {
-      Json.make(spec, "EndpointSpec").addProperty("Mode", arguments.text("endpoint-mode"));
-    }
+    arguments.copy("endpoint-mode", spec, "EndpointSpec.Mode");
   }
 
   /// Applies `--network-rm`. An id works even if the network no longer exists.
@@ -82,9 +79,7 @@ final class NetworkFlags {
       boolean isId =
           Json.array(spec, "TaskTemplate.Networks").asList().stream()
               .anyMatch(each -> Json.text(each, "Target").equals(name));
-      ids.put(
-          name,
-          isId ? name : Json.text(client.object(Query.of("/networks", name).toString()), "Id"));
+      ids.put(name, isId ? name : Json.text(client.object("/networks", name), "Id"));
     }
     arguments.remove("network-rm", name -> remove(spec, ids.getOrDefault(name, name)));
   }
@@ -109,11 +104,8 @@ final class NetworkFlags {
   }
 
   static void show(JsonObject service, PrettyFields sheet) {
-    JsonArray joined = Json.array(service, "Spec.TaskTemplate.Networks");
-    if (!joined.isEmpty()) {
-      sheet.heading("Networks");
-    }
-    for (JsonElement each : joined) {
+    sheet.section("Networks");
+    for (JsonElement each : Json.array(service, "Spec.TaskTemplate.Networks")) {
       String id = Json.text(each, "Target");
       StringBuilder line =
           new StringBuilder(Json.at(each, "Name") == null ? id : Json.text(each, "Name"));
@@ -122,8 +114,7 @@ final class NetworkFlags {
           line.append(", virtual IP ").append(Json.text(ip, "Addr"));
         }
       }
-      Json.array(each, "Aliases")
-          .forEach(alias -> line.append(", alias ").append(alias.getAsString()));
+      Json.texts(each, "Aliases").forEach(alias -> line.append(", alias ").append(alias));
       sheet.item(line.toString());
     }
   }

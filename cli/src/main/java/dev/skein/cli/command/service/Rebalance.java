@@ -1,10 +1,8 @@
 package dev.skein.cli.command.service;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.format.Json;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -15,9 +13,15 @@ import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.UserText;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Move;
+import dev.skein.proto.v1.NodeRemark;
+import dev.skein.proto.v1.RearrangeResponse;
+import dev.skein.proto.v1.Rearrangement;
+import dev.skein.proto.v1.RearrangementState;
 import java.io.IOException;
-import java.util.HashMap;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 
 /// `skein service rebalance`, `skein swarm rebalance` and `skein swarm consolidate`
 public final class Rebalance {
@@ -37,17 +41,15 @@ public final class Rebalance {
             "[OPTIONS] SERVICE",
             "Spread a service's tasks evenly over the nodes that may have them. On each move the"
                 + " new task runs before the old one is stopped, whatever the update order is.")
-        .flags(DRY_RUN, MAX_MOVES, DETACH, Filters.FORMAT.byDefault("table"))
-        .arguments(1, 1)
+        .flags(DRY_RUN, MAX_MOVES, DETACH, Filters.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")
-        .does(
-            (context, arguments) ->
-                run(
-                    context,
-                    arguments,
-                    Query.of("/skein/v1/services", arguments.argument(0)).path("/rebalance"),
-                    arguments.is("dry-run")));
+        .calls(
+            (context, arguments, client) -> {
+              Query query =
+                  Query.of("/skein/v1/services", arguments.argument(0)).path("/rebalance");
+              return run(context, arguments, client, query, arguments.is("dry-run"));
+            });
   }
 
   public static Leaf swarm() {
@@ -60,24 +62,19 @@ public final class Rebalance {
             MAX_MOVES,
             DETACH,
             Flag.bool("stop", "Stop the current rebalance"),
-            Filters.FORMAT.byDefault("table"))
+            Filters.FORMAT)
         .examples(
             "skein swarm rebalance --dry-run",
             "skein swarm rebalance --max-moves 3 --detach",
             "skein swarm rebalance --stop")
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               if (!arguments.is("stop")) {
-                return run(
-                    context,
-                    arguments,
-                    Query.of("/skein/v1/swarm/rebalance"),
-                    arguments.is("dry-run"));
+                Query query = Query.of("/skein/v1/swarm/rebalance");
+                return run(context, arguments, client, query, arguments.is("dry-run"));
               }
               arguments.warnOfOthers("stop");
-              try (EngineClient client = context.client()) {
-                client.post("/skein/v1/swarm/rebalance/stop", null);
-              }
+              client.post("/skein/v1/swarm/rebalance/stop", null);
               context.println("Stopped: what is on its way arrives, nothing else is moved.");
               return ExitCode.SUCCESS;
             });
@@ -93,22 +90,20 @@ public final class Rebalance {
             Flag.bool("apply", "Pause the nodes and move their tasks"),
             MAX_MOVES,
             DETACH,
-            Filters.FORMAT.byDefault("table"))
+            Filters.FORMAT)
         .examples("skein swarm consolidate --dry-run", "skein swarm consolidate --apply")
-        .does(
-            (context, arguments) -> {
+        .calls(
+            (context, arguments, client) -> {
               if (arguments.is("dry-run") && arguments.is("apply")) {
                 throw new UsageException("--dry-run and --apply do not go together");
               }
-              return run(
-                  context,
-                  arguments,
-                  Query.of("/skein/v1/swarm/consolidate"),
-                  !arguments.is("apply"));
+              Query query = Query.of("/skein/v1/swarm/consolidate");
+              return run(context, arguments, client, query, !arguments.is("apply"));
             });
   }
 
-  private static int run(CommandContext context, Arguments arguments, Query query, boolean dryRun)
+  private static int run(
+      CommandContext context, Arguments arguments, EngineClient client, Query query, boolean dryRun)
       throws IOException {
     Long maxMoves = arguments.get("max-moves", Long.class);
     if (maxMoves != null) {
@@ -117,84 +112,49 @@ public final class Rebalance {
     if (dryRun) {
       query.with("dryRun", "1");
     }
-    try (EngineClient client = context.client()) {
-      JsonElement answer = client.post(query.toString(), null);
-      Names names = new Names(client);
-      context.out().print(moves(answer, names).render(arguments.text("format"), false));
-      for (JsonElement node : Json.array(answer, "EmptiedNodeIDs")) {
-        context.println("emptied: " + names.node(node.getAsString()));
-      }
-      for (JsonElement remark : Json.array(answer, "Remarks")) {
-        context.println(
-            "stays: "
-                + names.node(Json.text(remark, "NodeID"))
-                + ": "
-                + UserText.oneLine(Json.text(remark, "Text")));
-      }
-      context.out().flush();
-      return dryRun || arguments.is("detach")
-          ? ExitCode.SUCCESS
-          : follow(context, client, Json.text(answer, "ID"));
+    TypedClient typed = new TypedClient(client);
+    RearrangeResponse answer =
+        typed.post(query.toString(), null, RearrangeResponse.getDefaultInstance());
+    Map<String, String> names = client.names("/nodes", "Description.Hostname");
+    names.putAll(client.names("/services", "Spec.Name"));
+    UnaryOperator<String> name = id -> names.getOrDefault(id, id);
+    Listing<Move> moves =
+        new Listing<Move>(TABLE, "Task")
+            .field("Task", move -> name.apply(move.getServiceId()) + "." + move.getSlot())
+            .field("From", move -> name.apply(move.getFromNodeId()))
+            .field("To", move -> name.apply(move.getToNodeId()))
+            .addAll(answer.getMovesList());
+    context.out().print(moves.render(arguments.text("format"), false));
+    answer.getEmptiedNodeIdsList().forEach(id -> context.println("emptied: " + name.apply(id)));
+    for (NodeRemark remark : answer.getRemarksList()) {
+      String why = UserText.oneLine(remark.getText());
+      context.println("stays: " + name.apply(remark.getNodeId()) + ": " + why);
     }
-  }
-
-  private static Listing moves(JsonElement answer, Names names) {
-    Listing listing = new Listing(TABLE, "Task").fields("Task", "From", "To");
-    for (JsonElement move : Json.array(answer, "Moves")) {
-      JsonObject row = new JsonObject();
-      row.addProperty(
-          "Task", names.service(Json.text(move, "ServiceID")) + "." + Json.text(move, "Slot"));
-      row.addProperty("From", names.node(Json.text(move, "FromNodeID")));
-      row.addProperty("To", names.node(Json.text(move, "ToNodeID")));
-      listing.add(row);
-    }
-    return listing;
+    context.out().flush();
+    return dryRun || arguments.is("detach")
+        ? ExitCode.SUCCESS
+        : follow(context, typed, answer.getId());
   }
 
   /// Waits until the rearrangement ends, and prints its result.
-  private static int follow(CommandContext context, EngineClient client, String id)
+  private static int follow(CommandContext context, TypedClient client, String id)
       throws IOException {
     context.interrupts().arm();
     while (true) {
-      JsonObject now = Json.object(client.object("/swarm"), "Rearrangement");
-      if (!Json.text(now, "ID").equals(id)) {
+      Rearrangement now = client.get("/swarm", Cluster.getDefaultInstance()).getRearrangement();
+      if (!now.getId().equals(id)) {
         context.println("Another rearrangement was begun since.");
         return ExitCode.SUCCESS;
       }
-      String state = Json.text(now, "State");
-      if (!state.equals("moving")) {
-        boolean completed = state.equals("completed");
-        (completed ? context.out() : context.err())
-            .println(UserText.oneLine(Json.text(now, "Message")));
+      if (now.getState() != RearrangementState.REARRANGEMENT_STATE_MOVING) {
+        boolean completed = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
+        (completed ? context.out() : context.err()).println(UserText.oneLine(now.getMessage()));
         return completed ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
       if (context.interrupts().await(WAIT_NANOS)) {
         context.println("Operation continuing in background.");
         return ExitCode.SUCCESS;
       }
-    }
-  }
-
-  /// Finds the names for ids.
-  private static final class Names {
-    private final Map<String, String> nodes = new HashMap<>();
-    private final Map<String, String> services = new HashMap<>();
-
-    Names(EngineClient client) throws IOException {
-      for (JsonElement node : client.list("/nodes")) {
-        nodes.put(Json.text(node, "ID"), Json.text(node, "Description.Hostname"));
-      }
-      for (JsonElement service : client.list("/services")) {
-        services.put(Json.text(service, "ID"), Json.text(service, "Spec.Name"));
-      }
-    }
-
-    String node(String id) {
-      return nodes.getOrDefault(id, id);
-    }
-
-    String service(String id) {
-      return services.getOrDefault(id, id);
     }
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.cli.command.service;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
@@ -44,7 +45,7 @@ final class ScheduleFlags {
 
   /// Applies the options to a service's spec.
   static void apply(JsonObject spec, Arguments arguments) {
-    if (arguments.has("schedule-rm") && arguments.is("schedule-rm")) {
+    if (arguments.is("schedule-rm")) {
       if (arguments.has("schedule")) {
         throw new UsageException("--schedule and --schedule-rm do not go together");
       }
@@ -58,18 +59,15 @@ final class ScheduleFlags {
   }
 
   private static void text(JsonObject spec, String field, Arguments arguments, String flag) {
-    if (!arguments.has(flag)) {
-      return;
-    }
-    if (!flag.equals("schedule") && Json.at(spec, "Schedule") == null) {
+    if (arguments.has(flag) && !flag.equals("schedule") && Json.at(spec, "Schedule") == null) {
       throw new UsageException(
           "--" + flag + " is of a job's schedule: give it one with --schedule");
     }
-    Json.make(spec, "Schedule").addProperty(field, arguments.text(flag));
+    arguments.copy(flag, spec, "Schedule." + field);
   }
 
   /// The time until a scheduled job's next run, as text; null without a schedule.
-  static @Nullable String next(JsonObject service, Instant now) {
+  static @Nullable String next(JsonElement service, Instant now) {
     if (Json.at(service, "Spec.Schedule") == null) {
       return null;
     }

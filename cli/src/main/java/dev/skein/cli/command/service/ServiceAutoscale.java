@@ -54,39 +54,37 @@ final class ServiceAutoscale {
                 .byDefault("5m"),
             Flag.duration("scale-up-delay", "Time of high load before scaling up").byDefault("0s"),
             Flag.bool("off", "Stop autoscaling"))
-        .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples(
             "skein service autoscale --min 2 --max 20 --target-cpu 70% web",
             "skein service autoscale --min 0 --max 5 --target-connections 100 web",
             "skein service autoscale --max 30 web",
             "skein service autoscale --off web")
-        .does(ServiceAutoscale::run);
+        .calls(ServiceAutoscale::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String name = arguments.argument(0);
     boolean changes = arguments.otherThan(Set.of("off", "help")) != null;
     if (arguments.is("off") && changes) {
       throw new UsageException("--off goes with no other option");
     }
-    try (EngineClient client = context.client()) {
-      if (changes || arguments.is("off")) {
-        client.change(
-            () -> {
-              JsonObject service = ServiceCommands.require(client, name);
-              JsonObject spec = Json.make(service, "Spec");
-              if (changes) {
-                edit(Json.make(spec, "Autoscale"), arguments);
-              } else {
-                spec.remove("Autoscale");
-              }
-              return ServiceUpdate.post(client, service, spec, false);
-            });
-        context.println(name);
-      } else {
-        context.println(text(ServiceCommands.require(client, name)));
-      }
+    if (changes || arguments.is("off")) {
+      client.change(
+          () -> {
+            JsonObject service = ServiceCommands.require(client, name);
+            JsonObject spec = Json.make(service, "Spec");
+            if (changes) {
+              edit(Json.make(spec, "Autoscale"), arguments);
+            } else {
+              spec.remove("Autoscale");
+            }
+            return ServiceUpdate.post(client, service, spec, false);
+          });
+      context.println(name);
+    } else {
+      context.println(text(ServiceCommands.require(client, name)));
     }
     return ExitCode.SUCCESS;
   }

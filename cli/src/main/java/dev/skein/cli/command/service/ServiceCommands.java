@@ -4,12 +4,16 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.ServiceProgress;
 import java.io.IOException;
 import java.util.List;
 
@@ -37,11 +41,6 @@ public final class ServiceCommands {
             new Entry("rm", List.of("remove"), "Remove services", ServiceCommands::rm)));
   }
 
-  /// A service by id or name, without defaults for values that its spec omits.
-  static JsonObject get(EngineClient client, String reference) throws IOException {
-    return client.object(Query.of("/services", reference).toString());
-  }
-
   /// A service by id or name; fails with a clear message if there is none.
   static JsonObject require(EngineClient client, String reference) throws IOException {
     return client
@@ -49,9 +48,26 @@ public final class ServiceCommands {
         .orElseThrow(() -> new FailureException("no such service: " + reference));
   }
 
+  /// Ends a command that has updated a service: prints the service's name, and waits as
+  /// [ServiceFlags#DETACH] and [ServiceFlags#QUIET] say.
+  ///
+  /// @param before the service as it was before the update
+  /// @param rollback whether the user requested a rollback
+  static int await(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      JsonObject before,
+      boolean rollback)
+      throws IOException {
+    context.announce(arguments.argument(0));
+    return arguments.is("detach")
+        ? ExitCode.SUCCESS
+        : ServiceProgress.follow(context, client, before, arguments.is("quiet"), rollback);
+  }
+
   static Leaf rm() {
     return Leaf.of("SERVICE [SERVICE...]", "Remove services and stop their tasks.")
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples("skein service rm web")
         .calls(ForEachArgument.removing("/services"));

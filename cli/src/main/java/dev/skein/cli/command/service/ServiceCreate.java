@@ -1,5 +1,7 @@
 package dev.skein.cli.command.service;
 
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -28,7 +30,6 @@ final class ServiceCreate {
                 + " of the host: COMMAND is the program.")
         .flags(ServiceFlags.create())
         .flags(ImagePinning.FLAGS)
-        .arguments(1, Integer.MAX_VALUE)
         .optionsFirst()
         .examples(
             "skein service create --name web --replicas 3 --publish 8080:80 nginx:1.27",
@@ -52,8 +53,7 @@ final class ServiceCreate {
     arguments.printWarnings(context);
     context.warnOf(created);
     String id = Json.text(created, "ID");
-    context.println(id);
-    context.out().flush();
+    context.announce(id);
     return arguments.is("detach")
         ? ExitCode.SUCCESS
         : ServiceProgress.follow(context, client, id, arguments.is("quiet"));
@@ -62,7 +62,7 @@ final class ServiceCreate {
   /// The spec from the options and arguments.
   static JsonObject spec(CommandContext context, Arguments arguments) throws IOException {
     JsonObject spec = new JsonObject();
-    spec.addProperty("Name", arguments.text("name") == null ? "" : arguments.text("name"));
+    spec.addProperty("Name", arguments.text("name", ""));
     ServiceSpecEdit edit = new ServiceSpecEdit(spec, arguments);
     List<String> words = arguments.positional();
     if (arguments.is("process")) {
@@ -70,13 +70,13 @@ final class ServiceCreate {
         throw new UsageException("--entrypoint does not go with --process: name the program");
       }
       Json.make(spec, "TaskTemplate").addProperty("Runtime", ProcessRuntime.NAME);
-      edit.containerText("Image", ProcessRuntime.IMAGE);
-      edit.containerWords("Command", words.subList(0, 1));
+      Json.set(spec, CONTAINER + "Image", ProcessRuntime.IMAGE);
+      Json.set(spec, CONTAINER + "Command", words.subList(0, 1));
     } else {
-      edit.containerText("Image", words.getFirst());
+      Json.set(spec, CONTAINER + "Image", words.getFirst());
     }
     if (words.size() > 1) {
-      edit.containerWords("Args", words.subList(1, words.size()));
+      Json.set(spec, CONTAINER + "Args", words.subList(1, words.size()));
     }
     switch (arguments.text("mode")) {
       case "global" -> Json.make(spec, "Mode.Global");
@@ -86,7 +86,7 @@ final class ServiceCreate {
     }
     edit.applyCommon();
     edit.addLabels("label", "container-label");
-    edit.addEnvironment(environment(context, arguments));
+    edit.addEnvironment(environment(context, arguments, edit));
     edit.constraints("constraint", "constraint-rm");
     edit.preferences("placement-pref", "placement-pref-rm");
     edit.addPorts("publish");
@@ -94,13 +94,13 @@ final class ServiceCreate {
   }
 
   // Variables from files come first, so that --env overrides them.
-  private static List<String> environment(CommandContext context, Arguments arguments)
-      throws IOException {
+  private static List<String> environment(
+      CommandContext context, Arguments arguments, ServiceSpecEdit edit) throws IOException {
     List<String> variables = new ArrayList<>();
     for (String file : arguments.texts("env-file")) {
       variables.addAll(KeyValue.environmentFile(Path.of(file), context.environment()));
     }
-    variables.addAll(ServiceSpecEdit.environment(arguments.texts("env"), context.environment()));
+    variables.addAll(edit.environment("env", context.environment()));
     return variables;
   }
 }

@@ -2,12 +2,16 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.model.UserText;
+import java.io.IOException;
+import java.util.List;
 
 /// `skein service explain`
 final class ServiceExplain {
@@ -19,45 +23,33 @@ final class ServiceExplain {
             "Tell in sentences why services are not as desired: what each task waits for, and why"
                 + " each node does not get it.")
         .flags(Inspection.FORMAT)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
             "skein service explain web",
             "skein service explain web --format json",
             "skein service explain web --format '{{.AsDesired}}'")
         .readOnly()
-        .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "service",
-                    name ->
-                        client.object(
-                            Query.of("/skein/v1/services", name).path("/explain").toString()),
-                    ServiceExplain::words,
-                    true));
+        .calls(Inspection.inWords("service", ServiceExplain::fetch, ServiceExplain::words));
   }
 
-  static String words(JsonObject explanation) {
-    StringBuilder text = new StringBuilder();
-    for (JsonElement sentence : Json.array(explanation, "Sentences")) {
-      text.append(UserText.oneLine(sentence.getAsString())).append('\n');
-    }
+  private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
+      throws IOException {
+    return client.object(Query.of("/skein/v1/services", name).path("/explain").toString());
+  }
+
+  private static String words(JsonObject explanation) {
+    List<String> lines = Json.texts(explanation, "Sentences");
     for (JsonElement slot : Json.array(explanation, "Slots")) {
-      text.append('\n').append(UserText.oneLine(Json.text(slot, "Sentence"))).append('\n');
+      lines.addAll(List.of("", Json.text(slot, "Sentence")));
       for (JsonElement refusal : Json.array(slot, "Refusals")) {
-        text.append("  ")
-            .append(UserText.oneLine(Json.text(refusal, "NodeName")))
-            .append(": ")
-            .append(UserText.oneLine(Json.text(refusal, "Reason")))
-            .append('\n');
+        lines.add("  " + Json.text(refusal, "NodeName") + ": " + Json.text(refusal, "Reason"));
       }
     }
     long omitted = Json.number(explanation, "SlotsOmitted", 0);
     if (omitted > 0) {
-      text.append("\n… and ").append(omitted).append(" more tasks.\n");
+      lines.addAll(List.of("", "… and " + omitted + " more tasks."));
     }
-    return text.toString();
+    lines.replaceAll(line -> UserText.oneLine(line) + "\n");
+    return String.join("", lines);
   }
 }

@@ -7,6 +7,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.Inspection;
@@ -16,7 +17,6 @@ import dev.skein.cli.value.ProcessRuntime;
 import dev.skein.cli.value.Quantity;
 import dev.skein.model.GoDuration;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 
 /// `skein service inspect`
@@ -26,25 +26,18 @@ final class ServiceInspection {
   static Leaf leaf() {
     return Leaf.of("[OPTIONS] SERVICE [SERVICE...]", "Show everything about services, as JSON.")
         .flags(Inspection.FORMAT, Inspection.PRETTY)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
             "skein service inspect --pretty web",
             "skein service inspect --format '{{.Spec.Mode.Replicated.Replicas}}' web")
         .readOnly()
-        .calls(
-            (context, arguments, client) ->
-                Inspection.run(
-                    context,
-                    arguments,
-                    "service",
-                    name -> fetch(client, name, arguments.is("pretty")),
-                    ServiceInspection::pretty));
+        .calls(Inspection.of("service", ServiceInspection::fetch, ServiceInspection::pretty));
   }
 
   /// The readable text shows effective values, including defaults, and names instead of ids.
-  private static JsonObject fetch(EngineClient client, String name, boolean readable)
+  private static JsonObject fetch(EngineClient client, Arguments arguments, String name)
       throws IOException {
+    boolean readable = arguments.is("pretty");
     Query query = Query.of("/services", name).with("insertDefaults", Boolean.toString(readable));
     JsonObject service = client.object(query.toString());
     return readable ? NetworkFlags.named(service, client) : service;
@@ -54,15 +47,13 @@ final class ServiceInspection {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(service, "ID"));
     sheet.line("Name", Json.text(service, "Spec.Name"));
-    sheet.map("Labels", Json.object(service, "Spec.Labels"));
+    sheet.map("Labels", service, "Spec.Labels");
     mode(service, sheet);
-    if (Json.at(service, "UpdateStatus.State") != null) {
-      sheet.heading("UpdateStatus");
-      sheet.inner("State", Json.text(service, "UpdateStatus.State"));
-      sheet.innerIf("Started", Json.text(service, "UpdateStatus.StartedAt"));
-      sheet.innerIf("Completed", Json.text(service, "UpdateStatus.CompletedAt"));
-      sheet.innerIf("Message", Json.text(service, "UpdateStatus.Message"));
-    }
+    sheet.section("UpdateStatus");
+    sheet.innerIf("State", Json.text(service, "UpdateStatus.State"));
+    sheet.innerIf("Started", Json.text(service, "UpdateStatus.StartedAt"));
+    sheet.innerIf("Completed", Json.text(service, "UpdateStatus.CompletedAt"));
+    sheet.innerIf("Message", Json.text(service, "UpdateStatus.Message"));
     placement(Json.object(service, "Spec.TaskTemplate.Placement"), sheet);
     rollout("UpdateConfig", Json.object(service, "Spec.UpdateConfig"), sheet);
     rollout("RollbackConfig", Json.object(service, "Spec.RollbackConfig"), sheet);
@@ -97,21 +88,14 @@ final class ServiceInspection {
   }
 
   private static void placement(JsonObject placement, PrettyFields sheet) {
-    JsonArray constraints = Json.array(placement, "Constraints");
-    JsonArray preferences = Json.array(placement, "Preferences");
-    long perNode = Json.number(placement, "MaxReplicas", 0);
-    String strategy = Json.text(placement, "Strategy");
-    if (constraints.isEmpty() && preferences.isEmpty() && perNode == 0 && strategy.isEmpty()) {
-      return;
+    sheet.section("Placement");
+    Json.texts(placement, "Constraints").forEach(each -> sheet.inner("Constraint", each));
+    for (JsonElement preference : Json.array(placement, "Preferences")) {
+      sheet.inner("Spread", Json.text(preference, "Spread.SpreadDescriptor"));
     }
-    sheet.heading("Placement");
-    constraints.forEach(constraint -> sheet.inner("Constraint", constraint.getAsString()));
-    preferences.forEach(
-        preference -> sheet.inner("Spread", Json.text(preference, "Spread.SpreadDescriptor")));
-    sheet.innerIf("Strategy", strategy);
-    if (perNode > 0) {
-      sheet.inner("Max Replicas Per Node", Long.toString(perNode));
-    }
+    sheet.innerIf("Strategy", Json.text(placement, "Strategy"));
+    sheet.innerIf(
+        "Max Replicas Per Node", Json.number(placement, "MaxReplicas", 0), Long::toString);
   }
 
   private static void rollout(String heading, JsonObject config, PrettyFields sheet) {
@@ -130,10 +114,7 @@ final class ServiceInspection {
   }
 
   private static void duration(String name, JsonObject parent, String field, PrettyFields sheet) {
-    long nanos = Json.number(parent, field, 0);
-    if (nanos > 0) {
-      sheet.inner(name, GoDuration.format(nanos));
-    }
+    sheet.innerIf(name, Json.number(parent, field, 0), GoDuration::format);
   }
 
   private static void container(JsonObject template, PrettyFields sheet) {
@@ -143,9 +124,9 @@ final class ServiceInspection {
     if (!process) {
       sheet.inner("Image", Json.text(container, "Image"));
     }
-    sheet.innerIf("Command", words(Json.array(container, "Command")));
-    sheet.innerIf("Args", words(Json.array(container, "Args")));
-    sheet.innerIf("Env", words(Json.array(container, "Env")));
+    sheet.innerIf("Command", String.join(" ", Json.texts(container, "Command")));
+    sheet.innerIf("Args", String.join(" ", Json.texts(container, "Args")));
+    sheet.innerIf("Env", String.join(" ", Json.texts(container, "Env")));
     sheet.innerIf("Dir", Json.text(container, "Dir"));
     sheet.innerIf("User", Json.text(container, "User"));
     sheet.innerIf("StopSignal", Json.text(container, "StopSignal"));
@@ -153,22 +134,17 @@ final class ServiceInspection {
     ContainerSheet.show(template, sheet);
     healthcheck(Json.object(container, "Healthcheck"), sheet);
     JsonObject restart = Json.object(template, "RestartPolicy");
-    if (!restart.isEmpty()) {
-      sheet.heading("RestartPolicy");
-      sheet.innerIf("Condition", Json.text(restart, "Condition"));
-      duration("Delay", restart, "Delay", sheet);
-      sheet.innerIf("Max attempts", Json.text(restart, "MaxAttempts"));
-      duration("Window", restart, "Window", sheet);
-      duration("Longest delay", restart, "MaxDelay", sheet);
-    }
+    sheet.section("RestartPolicy");
+    sheet.innerIf("Condition", Json.text(restart, "Condition"));
+    duration("Delay", restart, "Delay", sheet);
+    sheet.innerIf("Max attempts", Json.text(restart, "MaxAttempts"));
+    duration("Window", restart, "Window", sheet);
+    duration("Longest delay", restart, "MaxDelay", sheet);
   }
 
   private static void healthcheck(JsonObject check, PrettyFields sheet) {
-    if (check.isEmpty()) {
-      return;
-    }
-    sheet.heading("Healthcheck");
-    sheet.innerIf("Test", words(Json.array(check, "Test")));
+    sheet.section("Healthcheck");
+    sheet.innerIf("Test", String.join(" ", Json.texts(check, "Test")));
     duration("Interval", check, "Interval", sheet);
     duration("Timeout", check, "Timeout", sheet);
     sheet.innerIf("Retries", Json.text(check, "Retries"));
@@ -176,37 +152,17 @@ final class ServiceInspection {
     duration("Start Interval", check, "StartInterval", sheet);
   }
 
-  private static String words(JsonArray array) {
-    List<String> words = new ArrayList<>();
-    array.forEach(word -> words.add(word.getAsString()));
-    return String.join(" ", words);
-  }
-
   private static void resources(JsonObject resources, PrettyFields sheet) {
     for (String kind : List.of("Reservations", "Limits")) {
       JsonObject amounts = Json.object(resources, kind);
-      long cpus = Json.number(amounts, "NanoCPUs", 0);
-      long memory = Json.number(amounts, "MemoryBytes", 0);
-      long pids = Json.number(amounts, "Pids", 0);
-      JsonArray generic = Json.array(amounts, "GenericResources");
-      if (cpus + memory + pids == 0 && generic.isEmpty()) {
-        continue;
+      sheet.section("Resource " + kind);
+      sheet.innerIf("CPU", Json.number(amounts, "NanoCPUs", 0), Quantity::cpus);
+      sheet.innerIf("Memory", Json.number(amounts, "MemoryBytes", 0), Human::bytes);
+      sheet.innerIf("Processes", Json.number(amounts, "Pids", 0), Long::toString);
+      for (JsonElement resource : Json.array(amounts, "GenericResources")) {
+        JsonObject discrete = Json.object(resource, "DiscreteResourceSpec");
+        sheet.inner(Json.text(discrete, "Kind"), Json.text(discrete, "Value"));
       }
-      sheet.heading("Resource " + kind);
-      if (cpus > 0) {
-        sheet.inner("CPU", Quantity.cpus(cpus));
-      }
-      if (memory > 0) {
-        sheet.inner("Memory", Human.bytes(memory));
-      }
-      if (pids > 0) {
-        sheet.inner("Processes", Long.toString(pids));
-      }
-      generic.forEach(
-          resource ->
-              sheet.inner(
-                  Json.text(resource, "DiscreteResourceSpec.Kind"),
-                  Json.text(resource, "DiscreteResourceSpec.Value")));
     }
   }
 
@@ -222,21 +178,12 @@ final class ServiceInspection {
   }
 
   private static void ports(JsonArray ports, PrettyFields sheet) {
-    if (ports.isEmpty()) {
-      return;
-    }
-    sheet.heading("Ports");
+    sheet.section("Ports");
     for (JsonElement port : ports) {
+      String target = Json.text(port, "TargetPort") + "/" + Json.text(port, "Protocol");
+      String how = Json.text(port, "PublishMode") + portOptions(port);
       sheet.item(
-          "published "
-              + Json.text(port, "PublishedPort")
-              + ", target "
-              + Json.text(port, "TargetPort")
-              + "/"
-              + Json.text(port, "Protocol")
-              + ", "
-              + Json.text(port, "PublishMode")
-              + portOptions(port));
+          "published " + Json.text(port, "PublishedPort") + ", target " + target + ", " + how);
     }
   }
 }

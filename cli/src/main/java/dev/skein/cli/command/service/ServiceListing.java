@@ -1,6 +1,5 @@
 package dev.skein.cli.command.service;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -9,11 +8,9 @@ import dev.skein.cli.command.task.TaskCells;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.format.NaturalOrder;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import java.io.IOException;
 import java.time.Instant;
@@ -29,7 +26,7 @@ final class ServiceListing {
 
   static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "List the services of the swarm.")
-        .flags(Filters.FILTER, Filters.FORMAT.byDefault("table"), Filters.QUIET)
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
         .examples(
             "skein service ls",
             "skein service ls --filter label=tier=front -q",
@@ -40,37 +37,24 @@ final class ServiceListing {
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    List<JsonObject> services = new ArrayList<>();
     Query query = Query.of("/services").with("status", "true").filters(Filters.of(arguments));
-    for (JsonElement service : client.list(query.toString())) {
-      services.add(service.getAsJsonObject());
-    }
-    // Not Comparator.comparing: the startup cache can't hold its lambda.
-    services.sort(
-        (a, b) ->
-            NaturalOrder.INSTANCE.compare(Json.text(a, "Spec.Name"), Json.text(b, "Spec.Name")));
-    boolean ids = arguments.is("quiet");
-    Listing listing =
-        new Listing(TABLE, "ID").fields("ID", "Name", "Mode", "Replicas", "Image", "Ports");
-    for (JsonObject service : services) {
-      listing.add(row(service, ids, context.now()));
-    }
-    context.out().print(listing.render(arguments.text("format"), ids));
-    return ExitCode.SUCCESS;
+    Listing<JsonElement> listing =
+        new Listing<JsonElement>(TABLE, "ID")
+            .field("ID", service -> Human.id(Json.text(service, "ID"), arguments.is("quiet")))
+            .field("Name", service -> Json.text(service, "Spec.Name"))
+            .field("Mode", service -> modeAndNextRun(service, context.now()))
+            .field("Replicas", ServiceListing::replicas)
+            .field(
+                "Image",
+                service -> TaskCells.image(Json.object(service, "Spec.TaskTemplate"), false))
+            .field("Ports", ServiceListing::ports)
+            .addAll(client.list(query.toString()));
+    return Filters.print(context, arguments, listing.sortBy("Name"));
   }
 
-  private static JsonObject row(JsonObject service, boolean fullId, Instant now) {
-    JsonObject row = new JsonObject();
-    String id = Json.text(service, "ID");
-    row.addProperty("ID", fullId ? id : Human.shortId(id));
-    row.addProperty("Name", Json.text(service, "Spec.Name"));
+  private static String modeAndNextRun(JsonElement service, Instant now) {
     String next = ScheduleFlags.next(service, now);
-    row.addProperty(
-        "Mode", mode(Json.object(service, "Spec.Mode")) + (next == null ? "" : " (" + next + ")"));
-    row.addProperty("Replicas", replicas(service));
-    row.addProperty("Image", TaskCells.image(Json.object(service, "Spec.TaskTemplate"), false));
-    row.addProperty("Ports", ports(service));
-    return row;
+    return mode(Json.object(service, "Spec.Mode")) + (next == null ? "" : " (" + next + ")");
   }
 
   /// A service mode's name in listings and messages.
@@ -84,7 +68,7 @@ final class ServiceListing {
     return mode.has("GlobalJob") ? "global job" : "replicated";
   }
 
-  private static String replicas(JsonObject service) {
+  private static String replicas(JsonElement service) {
     long desired = Json.number(service, "ServiceStatus.DesiredTasks", 0);
     String text = Json.number(service, "ServiceStatus.RunningTasks", 0) + "/" + desired;
     if (isJob(Json.object(service, "Spec.Mode"))) {
@@ -102,14 +86,11 @@ final class ServiceListing {
     return mode.has("ReplicatedJob") || mode.has("GlobalJob");
   }
 
-  private static String ports(JsonObject service) {
-    JsonArray ports = Json.array(service, "Endpoint.Ports");
+  private static String ports(JsonElement service) {
     List<String> texts = new ArrayList<>();
-    for (JsonElement port : ports) {
-      if (Json.text(port, "PublishMode").equals("host")) {
-        continue;
-      }
-      if (Json.number(port, "PublishedPort", 0) != 0) {
+    for (JsonElement port : Json.array(service, "Endpoint.Ports")) {
+      if (!Json.text(port, "PublishMode").equals("host")
+          && Json.number(port, "PublishedPort", 0) != 0) {
         texts.add(TaskCells.port(port));
       }
     }

@@ -1,8 +1,6 @@
 package dev.skein.cli.command.service;
 
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
@@ -21,7 +19,9 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// `skein service logs`
 public final class ServiceLogs {
@@ -43,7 +43,6 @@ public final class ServiceLogs {
             Flag.bool("no-resolve", "Print ids rather than names"),
             Flag.bool("no-task-ids", "Leave out the ids of tasks"),
             Filters.NO_TRUNC)
-        .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples(
             "skein service logs --follow --tail 20 web", "skein service logs --since 5m -t web")
@@ -57,26 +56,12 @@ public final class ServiceLogs {
       try {
         Flag.readUnsigned(tail);
       } catch (IllegalArgumentException e) {
-        throw new UsageException(
-            "invalid argument \"" + tail + "\" for \"-n, --tail\" flag: must be a number or all");
+        throw UsageException.invalid(tail, "-n, --tail", "must be a number or all");
       }
     }
     try (EngineClient client = context.client();
         EngineClient names = context.client()) {
-      String path;
-
-      try {
-        JsonObject service = ServiceCommands.get(client, reference);
-        path = "/services/" + Json.text(service, "ID");
-
-      } catch (ApiException e) {
-        if (e.status() != 404) {
-          throw e;
-        }
-        JsonObject task = task(client, reference);
-        path = "/tasks/" + Json.text(task, "ID");
-      }
-      Query query = query(context, arguments, path);
+      Query query = query(context, arguments, path(client, reference));
       LogFrames frames = new LogFrames(client.stream(query.toString()).body());
       Writer writer = new Writer(context, arguments, names);
       LogFrames.Frame frame = frames.next();
@@ -87,10 +72,15 @@ public final class ServiceLogs {
     return ExitCode.SUCCESS;
   }
 
-  private static JsonObject task(EngineClient client, String reference) throws IOException {
-    return client
-        .find(Query.of("/tasks", reference).toString())
-        .orElseThrow(() -> new FailureException("no such task or service: " + reference));
+  /// The path of the service, or else of the task, that a user names.
+  private static String path(EngineClient client, String reference) throws IOException {
+    for (String kind : List.of("/services", "/tasks")) {
+      Optional<JsonObject> found = client.find(Query.of(kind, reference).toString());
+      if (found.isPresent()) {
+        return kind + "/" + Json.text(found.get(), "ID");
+      }
+    }
+    throw new FailureException("no such task or service: " + reference);
   }
 
   private static Query query(CommandContext context, Arguments arguments, String path) {
@@ -108,8 +98,7 @@ public final class ServiceLogs {
     } else if (arguments.is("details")) {
       query.with("details", 1);
     }
-    String tail = arguments.text("tail");
-    return query.with("tail", tail == null ? "all" : tail).with("notices", 1);
+    return query.with("tail", arguments.text("tail", "all")).with("notices", 1);
   }
 
   /// Prints lines with their tasks. Fetches node names over a separate connection, because the log
@@ -205,7 +194,7 @@ public final class ServiceLogs {
       }
       StringBuilder label = new StringBuilder(name);
       if (!arguments.is("no-task-ids")) {
-        label.append('.').append(arguments.is("no-trunc") ? taskId : Human.shortId(taskId));
+        label.append('.').append(Human.id(taskId, arguments.is("no-trunc")));
       }
       label.append('@').append(nodeName(swarm.getOrDefault("node.id", "")));
       width = Math.max(width, label.length());
@@ -214,12 +203,10 @@ public final class ServiceLogs {
 
     private String nodeName(String id) throws IOException {
       if (arguments.is("no-resolve")) {
-        return arguments.is("no-trunc") ? id : Human.shortId(id);
+        return Human.id(id, arguments.is("no-trunc"));
       }
       if (!nodes.containsKey(id)) {
-        for (JsonElement node : client.list("/nodes")) {
-          nodes.put(Json.text(node, "ID"), Json.text(node, "Description.Hostname"));
-        }
+        nodes.putAll(client.names("/nodes", "Description.Hostname"));
         // The next new node may come after the daemon has given up an idle connection.
         client.close();
         // A node that was removed is asked for only once.

@@ -6,12 +6,11 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.progress.ServiceProgress;
 import java.io.IOException;
 
 /// `skein service rollback` and `skein service promote`: undo or continue an update after its
@@ -30,7 +29,7 @@ final class ServiceRollback {
               client.post(
                   Query.of("/skein/v1/services", Json.text(service, "ID"))
                       .path("/promote")
-                      .with("version", Json.number(service, "Version.Index", 0))
+                      .version(service)
                       .toString(),
                   new JsonObject()),
           false);
@@ -43,10 +42,9 @@ final class ServiceRollback {
             "Go back to the specification before a service's last update, and wait until its tasks"
                 + " are replaced.")
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
-        .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples("skein service rollback web", "skein service rollback --detach web")
-        .does((context, arguments) -> run(context, arguments, ROLLBACK));
+        .calls(ROLLBACK);
   }
 
   static Leaf promote() {
@@ -55,18 +53,24 @@ final class ServiceRollback {
             "Go on with an update that waits after its canaries (see update --update-canary), and"
                 + " wait until the other tasks are replaced.")
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
-        .arguments(1, 1)
         .naming(Naming.SERVICES)
         .examples("skein service promote web")
-        .does((context, arguments) -> run(context, arguments, PROMOTE));
+        .calls(PROMOTE);
   }
 
   /// A request about a service's last update.
   ///
   /// @param post sends it, with the service's version as read
-  record Request(Post post, boolean rollback) {
+  record Request(Post post, boolean rollback) implements Command.ClientAction {
     interface Post {
       void send(EngineClient client, JsonObject service) throws IOException;
+    }
+
+    @Override
+    public int run(CommandContext context, Arguments arguments, EngineClient client)
+        throws IOException {
+      JsonObject before = send(client, arguments.argument(0));
+      return ServiceCommands.await(context, arguments, client, before, rollback);
     }
 
     /// Sends the request once. If somebody else has changed the service meanwhile, its last update
@@ -86,20 +90,6 @@ final class ServiceRollback {
             "service %s was updated by somebody else just now, and nothing was done: see 'skein service inspect --pretty %s' before you try again"
                 .formatted(name, name));
       }
-    }
-  }
-
-  private static int run(CommandContext context, Arguments arguments, Request request)
-      throws IOException {
-    String name = arguments.argument(0);
-    try (EngineClient client = context.client()) {
-      JsonObject service = request.send(client, name);
-      context.println(name);
-      context.out().flush();
-      return arguments.is("detach")
-          ? ExitCode.SUCCESS
-          : ServiceProgress.follow(
-              context, client, service, arguments.is("quiet"), request.rollback());
     }
   }
 }

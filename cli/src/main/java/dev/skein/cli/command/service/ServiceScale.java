@@ -28,36 +28,34 @@ final class ServiceScale {
             "Set how many tasks replicated services have, and wait until they run; of replicated"
                 + " jobs, how many have to complete.")
         .flags(ServiceFlags.DETACH)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples("skein service scale web=5", "skein service scale --detach web=5 api=3")
-        .does(ServiceScale::run);
+        .calls(ServiceScale::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     Map<String, Long> wanted = new LinkedHashMap<>();
     for (String text : arguments.positional()) {
       parse(text, wanted);
     }
-    try (EngineClient client = context.client()) {
-      List<String> scaled = new ArrayList<>();
-      int code =
-          ForEachArgument.run(
-              context,
-              wanted.keySet(),
-              name -> {
-                long replicas = wanted.getOrDefault(name, 0L);
-                scaled.add(client.change(() -> scale(client, name, replicas)));
-                context.println(name + " scaled to " + replicas);
-              });
-      context.out().flush();
-      if (!arguments.is("detach")) {
-        for (String id : scaled) {
-          code = Math.max(code, ServiceProgress.follow(context, client, id, false));
-        }
+    List<String> scaled = new ArrayList<>();
+    int code =
+        ForEachArgument.run(
+            context,
+            wanted.keySet(),
+            name -> {
+              long replicas = wanted.getOrDefault(name, 0L);
+              scaled.add(client.change(() -> scale(client, name, replicas)));
+              context.println(name + " scaled to " + replicas);
+            });
+    context.out().flush();
+    if (!arguments.is("detach")) {
+      for (String id : scaled) {
+        code = Math.max(code, ServiceProgress.follow(context, client, id, false));
       }
-      return code;
     }
+    return code;
   }
 
   private static String scale(EngineClient client, String name, long replicas) throws IOException {

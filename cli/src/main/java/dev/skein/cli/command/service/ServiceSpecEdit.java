@@ -8,15 +8,14 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 
 /// Applies options to a service's spec, kept as the API's JSON. All other values stay, including
 /// fields that this client doesn't know.
 final class ServiceSpecEdit {
-  private static final String CONTAINER = "TaskTemplate.ContainerSpec";
+  /// The beginning of the paths in a container's spec.
+  static final String CONTAINER = "TaskTemplate.ContainerSpec.";
 
   private final JsonObject spec;
   private final Arguments arguments;
@@ -28,32 +27,32 @@ final class ServiceSpecEdit {
 
   /// Applies the options shared by `create` and `update`.
   void applyCommon() {
-    text("hostname", CONTAINER, "Hostname");
-    text("user", CONTAINER, "User");
-    text("workdir", CONTAINER, "Dir");
-    text("stop-signal", CONTAINER, "StopSignal");
-    number("stop-grace-period", CONTAINER, "StopGracePeriod");
-    words("entrypoint", "Command");
-    words("args", "Args");
-    number("limit-cpu", "TaskTemplate.Resources.Limits", "NanoCPUs");
-    number("limit-memory", "TaskTemplate.Resources.Limits", "MemoryBytes");
-    number("limit-pids", "TaskTemplate.Resources.Limits", "Pids");
-    number("reserve-cpu", "TaskTemplate.Resources.Reservations", "NanoCPUs");
-    number("reserve-memory", "TaskTemplate.Resources.Reservations", "MemoryBytes");
-    text("restart-condition", "TaskTemplate.RestartPolicy", "Condition");
-    number("restart-delay", "TaskTemplate.RestartPolicy", "Delay");
-    number("restart-max-attempts", "TaskTemplate.RestartPolicy", "MaxAttempts");
-    number("restart-window", "TaskTemplate.RestartPolicy", "Window");
-    number("restart-backoff", "TaskTemplate.RestartPolicy", "MaxDelay");
+    copy("hostname", CONTAINER + "Hostname");
+    copy("user", CONTAINER + "User");
+    copy("workdir", CONTAINER + "Dir");
+    copy("stop-signal", CONTAINER + "StopSignal");
+    copy("stop-grace-period", CONTAINER + "StopGracePeriod");
+    copy("entrypoint", CONTAINER + "Command");
+    copy("args", CONTAINER + "Args");
+    copy("limit-cpu", "TaskTemplate.Resources.Limits.NanoCPUs");
+    copy("limit-memory", "TaskTemplate.Resources.Limits.MemoryBytes");
+    copy("limit-pids", "TaskTemplate.Resources.Limits.Pids");
+    copy("reserve-cpu", "TaskTemplate.Resources.Reservations.NanoCPUs");
+    copy("reserve-memory", "TaskTemplate.Resources.Reservations.MemoryBytes");
+    copy("restart-condition", "TaskTemplate.RestartPolicy.Condition");
+    copy("restart-delay", "TaskTemplate.RestartPolicy.Delay");
+    copy("restart-max-attempts", "TaskTemplate.RestartPolicy.MaxAttempts");
+    copy("restart-window", "TaskTemplate.RestartPolicy.Window");
+    copy("restart-backoff", "TaskTemplate.RestartPolicy.MaxDelay");
     HealthFlags.apply(spec, arguments);
     ContainerFlags.apply(spec, arguments);
     ScheduleFlags.apply(spec, arguments);
     PlacementFlags.apply(spec, arguments);
-    number("replicas-max-per-node", "TaskTemplate.Placement", "MaxReplicas");
+    copy("replicas-max-per-node", "TaskTemplate.Placement.MaxReplicas");
     NetworkFlags.apply(spec, arguments);
     rollout("update", "UpdateConfig");
     rollout("rollback", "RollbackConfig");
-    arguments.copy("max-unavailable", spec, "MaxUnavailable");
+    copy("max-unavailable", "MaxUnavailable");
     Long replicas = arguments.get("replicas", Long.class);
     if (replicas != null) {
       setReplicas(spec, replicas);
@@ -92,14 +91,14 @@ final class ServiceSpecEdit {
   }
 
   private void rollout(String prefix, String config) {
-    number(prefix + "-parallelism", config, "Parallelism");
-    number(prefix + "-delay", config, "Delay");
-    number(prefix + "-monitor", config, "Monitor");
-    text(prefix + "-failure-action", config, "FailureAction");
-    text(prefix + "-order", config, "Order");
-    number(prefix + "-progress-deadline", config, "ProgressDeadline");
-    number(prefix + "-canary", config, "Canary");
-    arguments.copy(prefix + "-max-failure-ratio", spec, config + ".MaxFailureRatio");
+    copy(prefix + "-parallelism", config + ".Parallelism");
+    copy(prefix + "-delay", config + ".Delay");
+    copy(prefix + "-monitor", config + ".Monitor");
+    copy(prefix + "-failure-action", config + ".FailureAction");
+    copy(prefix + "-order", config + ".Order");
+    copy(prefix + "-progress-deadline", config + ".ProgressDeadline");
+    copy(prefix + "-canary", config + ".Canary");
+    copy(prefix + "-max-failure-ratio", config + ".MaxFailureRatio");
     JsonObject written = Json.object(spec, config);
     if (!written.isEmpty() && !written.has("Parallelism")) {
       // The API takes an absent number for 0, which means all at once.
@@ -107,38 +106,21 @@ final class ServiceSpecEdit {
     }
   }
 
-  private void text(String flag, String parent, String field) {
-    arguments.copy(flag, spec, parent + "." + field);
-  }
-
-  private void number(String flag, String parent, String field) {
-    arguments.copy(flag, spec, parent + "." + field);
-  }
-
-  private void words(String flag, String field) {
-    List<?> value = arguments.get(flag, List.class);
-    if (value != null) {
-      JsonArray words = new JsonArray();
-      value.forEach(word -> words.add(String.valueOf(word)));
-      Json.make(spec, CONTAINER).add(field, words);
-    }
+  private void copy(String flag, String path) {
+    arguments.copy(flag, spec, path);
   }
 
   /// Adds labels to the service and to its tasks.
   void addLabels(String flag, String containerFlag) {
-    for (KeyValue label : arguments.all(flag, KeyValue.class)) {
-      Json.make(spec, "Labels").addProperty(label.key(), label.value());
-    }
-    for (KeyValue label : arguments.all(containerFlag, KeyValue.class)) {
-      Json.make(spec, CONTAINER + ".Labels").addProperty(label.key(), label.value());
-    }
+    arguments.copyPairs(flag, spec, "Labels");
+    arguments.copyPairs(containerFlag, spec, CONTAINER + "Labels");
   }
 
   /// Removes labels by their keys.
   void removeLabels() {
     arguments.remove("label-rm", key -> Json.object(spec, "Labels").remove(key) != null);
     arguments.remove(
-        "container-label-rm", key -> Json.object(spec, CONTAINER + ".Labels").remove(key) != null);
+        "container-label-rm", key -> Json.object(spec, CONTAINER + "Labels").remove(key) != null);
   }
 
   /// Adds variables, replacing those with the same name.
@@ -146,18 +128,18 @@ final class ServiceSpecEdit {
     if (variables.isEmpty()) {
       return;
     }
-    List<String> all = strings(CONTAINER + ".Env");
+    List<String> all = Json.texts(spec, CONTAINER + "Env");
     for (String variable : variables) {
       String name = name(variable);
       all.removeIf(other -> name(other).equals(name));
       all.add(variable);
     }
-    set(CONTAINER, "Env", all);
+    Json.set(spec, CONTAINER + "Env", all);
   }
 
   /// Removes variables by name.
   void removeEnvironment() {
-    List<JsonElement> all = Json.array(spec, CONTAINER + ".Env").asList();
+    List<JsonElement> all = Json.array(spec, CONTAINER + "Env").asList();
     arguments.remove(
         "env-rm", gone -> all.removeIf(variable -> name(variable.getAsString()).equals(gone)));
   }
@@ -173,14 +155,14 @@ final class ServiceSpecEdit {
     if (added.isEmpty() && !arguments.has(removeFlag)) {
       return;
     }
-    List<String> all = strings("TaskTemplate.Placement.Constraints");
+    List<String> all = Json.texts(spec, "TaskTemplate.Placement.Constraints");
     arguments.remove(removeFlag, gone -> all.removeIf(gone::equals));
     for (String constraint : added) {
       if (!all.contains(constraint)) {
         all.add(constraint);
       }
     }
-    set("TaskTemplate.Placement", "Constraints", all);
+    Json.set(spec, "TaskTemplate.Placement.Constraints", all);
   }
 
   /// Adds and removes placement preferences.
@@ -218,16 +200,10 @@ final class ServiceSpecEdit {
     for (List<?> group : arguments.all(flag, List.class)) {
       for (Object each : group) {
         PublishedPort port = (PublishedPort) each;
-        removePorts(
-            old ->
-                Json.number(old, "TargetPort", 0) == port.target()
-                    && protocol(old).equals(port.protocol())
-                    && (Json.number(old, "PublishedPort", 0) == port.published()
-                        || port.published() == 0));
-        JsonObject endpoint = Json.make(spec, "EndpointSpec");
-        JsonArray ports = Json.array(endpoint, "Ports");
+        removePorts(port, false);
+        JsonArray ports = Json.array(spec, "EndpointSpec.Ports");
         ports.add(port.toJson());
-        endpoint.add("Ports", ports);
+        Json.set(spec, "EndpointSpec.Ports", ports);
       }
     }
   }
@@ -242,25 +218,24 @@ final class ServiceSpecEdit {
     try {
       named = PublishedPort.parse(text);
     } catch (IllegalArgumentException e) {
-      throw new UsageException(
-          "invalid argument \"" + text + "\" for \"--publish-rm\" flag: " + e.getMessage());
+      throw UsageException.invalid(text, "--publish-rm", e.getMessage());
     }
     boolean anyProtocol = text.indexOf('/') < 0 && text.indexOf('=') < 0;
     boolean removed = false;
     for (PublishedPort port : named) {
-      removed |=
-          removePorts(
-              old ->
-                  Json.number(old, "TargetPort", 0) == port.target()
-                      && (anyProtocol || protocol(old).equals(port.protocol()))
-                      && (port.published() == 0
-                          || Json.number(old, "PublishedPort", 0) == port.published()));
+      removed |= removePorts(port, anyProtocol);
     }
     return removed;
   }
 
-  private boolean removePorts(Predicate<JsonElement> gone) {
-    return Json.array(spec, "EndpointSpec.Ports").asList().removeIf(gone);
+  private boolean removePorts(PublishedPort port, boolean anyProtocol) {
+    List<JsonElement> ports = Json.array(spec, "EndpointSpec.Ports").asList();
+    return ports.removeIf(
+        old ->
+            Json.number(old, "TargetPort", 0) == port.target()
+                && (anyProtocol || protocol(old).equals(port.protocol()))
+                && (port.published() == 0
+                    || Json.number(old, "PublishedPort", 0) == port.published()));
   }
 
   private static String protocol(JsonElement port) {
@@ -268,36 +243,10 @@ final class ServiceSpecEdit {
     return protocol.isEmpty() ? "tcp" : protocol;
   }
 
-  /// Sets a list in the container's spec.
-  void containerWords(String field, List<String> words) {
-    set(CONTAINER, field, words);
-  }
-
-  /// Sets a text in the container's spec.
-  void containerText(String field, String value) {
-    Json.make(spec, CONTAINER).addProperty(field, value);
-  }
-
-  private List<String> strings(String path) {
-    List<String> all = new ArrayList<>();
-    Json.array(spec, path).forEach(element -> all.add(element.getAsString()));
-    return all;
-  }
-
-  private void set(String parent, String field, List<String> values) {
-    Json.make(spec, parent).add(field, Json.strings(values));
-  }
-
-  /// Environment variables from options; a bare name takes its value from this process.
-  static List<String> environment(List<String> given, Map<String, String> here) {
-    List<String> variables = new ArrayList<>();
-    for (String text : given) {
-      try {
-        variables.add(KeyValue.environment(text, here));
-      } catch (IllegalArgumentException e) {
-        throw new UsageException(String.valueOf(e.getMessage()));
-      }
-    }
-    return variables;
+  /// The environment variables of an option; a bare name takes its value from this process.
+  List<String> environment(String flag, Map<String, String> here) {
+    return UsageException.unless(
+        () ->
+            arguments.texts(flag).stream().map(text -> KeyValue.environment(text, here)).toList());
   }
 }

@@ -22,7 +22,6 @@ final class ServiceTasks {
             "[OPTIONS] SERVICE [SERVICE...]",
             "List the tasks of services, and for a task that can't run the reason.")
         .flags(TaskListing.FLAGS)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
             "skein service ps web",

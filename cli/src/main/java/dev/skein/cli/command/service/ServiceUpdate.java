@@ -1,5 +1,7 @@
 package dev.skein.cli.command.service;
 
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -9,9 +11,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.cli.value.ProcessRuntime;
 import java.io.IOException;
 import java.util.List;
@@ -27,7 +27,6 @@ final class ServiceUpdate {
                 + " COMMAND with its arguments replaces the ones it has.")
         .flags(ServiceFlags.update())
         .flags(ImagePinning.FLAGS)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
             "skein service update --image nginx:1.28 web",
@@ -37,10 +36,11 @@ final class ServiceUpdate {
             "skein service update web -- skein whoami --port 9000",
             "skein service update --schedule '*/10 * * * *' --concurrency replace report",
             "skein service update --rollback web")
-        .does(ServiceUpdate::run);
+        .calls(ServiceUpdate::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String name = arguments.argument(0);
     List<String> command = arguments.positional().subList(1, arguments.positional().size());
     if (!command.isEmpty() && arguments.beforeSeparator() != 1) {
@@ -54,39 +54,30 @@ final class ServiceUpdate {
         arguments.warn("a new command has no effect with --rollback");
       }
     }
-    try (EngineClient client = context.client()) {
-      JsonObject service =
-          rollback
-              ? ServiceRollback.ROLLBACK.send(client, name)
-              : client.change(
-                  () -> {
-                    JsonObject read = ServiceCommands.require(client, name);
-                    JsonObject spec = Json.make(read, "Spec");
-                    NetworkFlags.remove(spec, arguments, client);
-                    String before = ImagePinning.image(spec);
-                    edit(context, spec, arguments, command);
-                    ImagePinning.apply(context, arguments, client, spec, before);
-                    FileFlags.apply(spec, arguments, client);
-                    context.warnOf(post(client, read, spec, false));
-                    return read;
-                  });
-      arguments.printWarnings(context);
-      context.println(name);
-      context.out().flush();
-      return arguments.is("detach")
-          ? ExitCode.SUCCESS
-          : ServiceProgress.follow(context, client, service, arguments.is("quiet"), rollback);
-    }
+    JsonObject service =
+        rollback
+            ? ServiceRollback.ROLLBACK.send(client, name)
+            : client.change(
+                () -> {
+                  JsonObject read = ServiceCommands.require(client, name);
+                  JsonObject spec = Json.make(read, "Spec");
+                  NetworkFlags.remove(spec, arguments, client);
+                  String before = ImagePinning.image(spec);
+                  edit(context, spec, arguments, command);
+                  ImagePinning.apply(context, arguments, client, spec, before);
+                  FileFlags.apply(spec, arguments, client);
+                  context.warnOf(post(client, read, spec, false));
+                  return read;
+                });
+    arguments.printWarnings(context);
+    return ServiceCommands.await(context, arguments, client, service, rollback);
   }
 
   /// Replaces a service's spec, unless it has changed since it was read.
   static JsonElement post(
       EngineClient client, JsonObject service, JsonObject spec, boolean rollback)
       throws IOException {
-    Query query =
-        Query.of("/services", Json.text(service, "ID"))
-            .path("/update")
-            .with("version", Json.number(service, "Version.Index", 0));
+    Query query = Query.of("/services", Json.text(service, "ID")).path("/update").version(service);
     if (rollback) {
       query.with("rollback", "previous");
     }
@@ -97,10 +88,7 @@ final class ServiceUpdate {
   static void edit(
       CommandContext context, JsonObject spec, Arguments arguments, List<String> command) {
     ServiceSpecEdit edit = new ServiceSpecEdit(spec, arguments);
-    String image = arguments.text("image");
-    if (image != null) {
-      edit.containerText("Image", image);
-    }
+    arguments.copy("image", spec, CONTAINER + "Image");
     edit.applyCommon();
     if (!command.isEmpty()) {
       if (arguments.has("args") || arguments.has("entrypoint")) {
@@ -110,14 +98,13 @@ final class ServiceUpdate {
         throw new UsageException(
             "only a process service takes a command: use --args, --entrypoint");
       }
-      edit.containerWords("Command", command.subList(0, 1));
-      edit.containerWords("Args", command.subList(1, command.size()));
+      Json.set(spec, CONTAINER + "Command", command.subList(0, 1));
+      Json.set(spec, CONTAINER + "Args", command.subList(1, command.size()));
     }
     edit.removeLabels();
     edit.addLabels("label-add", "container-label-add");
     edit.removeEnvironment();
-    edit.addEnvironment(
-        ServiceSpecEdit.environment(arguments.texts("env-add"), context.environment()));
+    edit.addEnvironment(edit.environment("env-add", context.environment()));
     edit.constraints("constraint-add", "constraint-rm");
     edit.preferences("placement-pref-add", "placement-pref-rm");
     edit.removePorts();

@@ -48,14 +48,14 @@ final class SwarmBackup {
                 + " passphrase of at least 12 characters seals it. The data in volumes is not"
                 + " saved. For a schedule, see 'skein swarm update'.")
         .flags(PASSPHRASE)
-        .arguments(1, 1)
         .examples(
             "skein swarm backup swarm.backup",
             "skein swarm backup --passphrase-file /root/passphrase swarm.backup")
-        .does(SwarmBackup::runBackup);
+        .calls(BackupFile.TIMEOUT_SECONDS, SwarmBackup::runBackup);
   }
 
-  private static int runBackup(CommandContext context, Arguments arguments) throws IOException {
+  private static int runBackup(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     BackupFile file = file(arguments);
     byte[] passphrase = passphrase(arguments, true);
     if (isHardToType(passphrase)) {
@@ -63,9 +63,7 @@ final class SwarmBackup {
           "the passphrase has a space at one end, several lines, or bytes that are no text in"
               + " UTF-8. They count, so keep an exact copy.");
     }
-    try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
-      context.out().print(words(file.save(client, passphrase)));
-    }
+    context.out().print(words(file.save(client, passphrase)));
     context.println(
         "\nSaved and verified "
             + arguments.argument(0)
@@ -87,18 +85,15 @@ final class SwarmBackup {
             "Verify a whole backup and show what it holds. Any daemon can do it, in a swarm or"
                 + " not.")
         .flags(PASSPHRASE, Inspection.FORMAT)
-        .arguments(1, 1)
         .examples(
             "skein swarm backup-inspect swarm.backup",
             "skein swarm backup-inspect --format '{{.CreatedAt}}' swarm.backup")
-        .does(
-            (context, arguments) -> {
-              BackupFile file = file(arguments);
-              try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
-                JsonObject info = file.inspect(client, passphrase(arguments, false));
-                return Inspection.run(
-                    context, arguments, "backup", name -> info, SwarmBackup::words, true);
-              }
+        .calls(
+            BackupFile.TIMEOUT_SECONDS,
+            (context, arguments, client) -> {
+              JsonObject info = file(arguments).inspect(client, passphrase(arguments, false));
+              return Inspection.inWords("backup", (_, _, _) -> info, SwarmBackup::words)
+                  .run(context, arguments, client);
             });
   }
 
@@ -113,7 +108,7 @@ final class SwarmBackup {
       sheet.line(name, Long.toString(Json.number(info, name, 0)));
     }
     sheet.heading("Managers");
-    Json.array(info, "Managers").forEach(address -> sheet.item(address.getAsString()));
+    Json.texts(info, "Managers").forEach(sheet::item);
     return sheet.toString();
   }
 
@@ -134,45 +129,38 @@ final class SwarmBackup {
                 "Forget and lock out the backup's nodes; all tasks start anew, with empty volumes"),
             Flag.duration("rejoin-within", "How long to wait for a node before its tasks move")
                 .byDefault("5m"))
-        .arguments(1, 1)
         .examples(
             "skein swarm restore --advertise-addr 192.168.99.100 swarm.backup",
             "skein swarm restore --drop-nodes swarm.backup")
-        .does(SwarmBackup::runRestore);
+        .calls(BackupFile.TIMEOUT_SECONDS, SwarmBackup::runRestore);
   }
 
-  private static int runRestore(CommandContext context, Arguments arguments) throws IOException {
+  private static int runRestore(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     if (arguments.is("drop-nodes") && arguments.has("rejoin-within")) {
       throw new UsageException("--drop-nodes and --rejoin-within do not go together");
     }
     JsonObject options = new JsonObject();
-    arguments.copy("listen-addr", options, "ListenAddr");
-    arguments.copy("advertise-addr", options, "AdvertiseAddr");
-    arguments.copy("data-path-addr", options, "DataPathAddr");
-    arguments.copy("availability", options, "Availability");
+    SwarmCommands.copyPlace(arguments, options);
     arguments.copy("drop-nodes", options, "DropNodes");
     arguments.copy("rejoin-within", options, "RejoinWithin");
     SwarmCommands.useLocalAddress(context, arguments, options, "");
     BackupFile file = file(arguments);
     if (arguments.is("drop-nodes") && !arguments.has("availability")) {
-      context
-          .err()
-          .println(
-              "Warning: replicas start without the volumes of the dropped nodes. With"
-                  + " --availability pause, they wait until you have put their data back.");
+      context.warn(
+          "replicas start without the volumes of the dropped nodes. With"
+              + " --availability pause, they wait until you have put their data back.");
     }
-    try (EngineClient client = context.client(BackupFile.TIMEOUT_SECONDS)) {
-      JsonObject restored = file.restore(client, passphrase(arguments, false), options);
-      String id = Json.text(restored, "NodeID");
-      context.println(
-          "Swarm restored as of %s: current node (%s) is now its only manager.\n"
-              .formatted(Json.text(restored, "CreatedAt"), id));
-      printRejoin(context, client, id);
-      SwarmCommands.printJoin(context, client, id, "worker");
-      if (Json.flag(client.object("/swarm"), "Spec.EncryptionConfig.AutoLockManagers")) {
-        context.println("The unlock key is new.");
-        SwarmLock.printKey(context, client, false);
-      }
+    JsonObject restored = file.restore(client, passphrase(arguments, false), options);
+    String id = Json.text(restored, "NodeID");
+    context.println(
+        "Swarm restored as of %s: current node (%s) is now its only manager.\n"
+            .formatted(Json.text(restored, "CreatedAt"), id));
+    printRejoin(context, client, id);
+    SwarmCommands.printJoin(context, client, id, "worker");
+    if (Json.flag(client.object("/swarm"), "Spec.EncryptionConfig.AutoLockManagers")) {
+      context.println("The unlock key is new.");
+      SwarmLock.printKey(context, client, false);
     }
     return ExitCode.SUCCESS;
   }
@@ -209,7 +197,6 @@ final class SwarmBackup {
             "Connect this node to its swarm's manager at a new address, after a restore. It keeps"
                 + " its id and its tasks. A former manager becomes a worker and saves its state as"
                 + " a backup in the data directory, below 'superseded'.")
-        .arguments(1, 1)
         .examples("skein swarm rejoin 192.168.99.100:2377")
         .calls(
             (context, arguments, client) -> {

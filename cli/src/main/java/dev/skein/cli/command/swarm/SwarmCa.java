@@ -35,36 +35,35 @@ final class SwarmCa {
             Flag.bool("detach", 'd', "Do not wait for the rotation"),
             ServiceFlags.QUIET)
         .examples("skein swarm ca", "skein swarm ca --rotate")
-        .does(SwarmCa::run);
+        .calls(SwarmCa::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     boolean rotate = arguments.is("rotate");
     if (!rotate && (arguments.has("cert-expiry") || arguments.has("detach"))) {
       throw new UsageException("--cert-expiry and --detach need --rotate");
     }
-    try (EngineClient client = context.client()) {
-      if (rotate) {
-        SwarmCommands.change(
-            client,
-            query -> {},
-            spec -> {
-              SwarmCommands.applySettings(spec, arguments);
-              Json.make(spec, "CAConfig")
-                  .addProperty("ForceRotate", Json.number(spec, "CAConfig.ForceRotate", 0) + 1);
-            });
-      }
-      if (arguments.is("detach")) {
-        return ExitCode.SUCCESS;
-      }
-      if ((rotate || arguments.is("wait")) && !follow(context, client, arguments.is("quiet"))) {
-        context
-            .err()
-            .println("The rotation continues in the background: see 'skein swarm ca --wait'.");
-        return ExitCode.UNKNOWN;
-      }
-      context.out().print(Json.text(client.object("/swarm"), "TLSInfo.TrustRoot"));
+    if (rotate) {
+      SwarmCommands.change(
+          client,
+          query -> {},
+          spec -> {
+            SwarmCommands.applySettings(spec, arguments);
+            Json.make(spec, "CAConfig")
+                .addProperty("ForceRotate", Json.number(spec, "CAConfig.ForceRotate", 0) + 1);
+          });
     }
+    if (arguments.is("detach")) {
+      return ExitCode.SUCCESS;
+    }
+    if ((rotate || arguments.is("wait")) && !follow(context, client, arguments.is("quiet"))) {
+      context
+          .err()
+          .println("The rotation continues in the background: see 'skein swarm ca --wait'.");
+      return ExitCode.UNKNOWN;
+    }
+    context.out().print(Json.text(client.object("/swarm"), "TLSInfo.TrustRoot"));
     return ExitCode.SUCCESS;
   }
 

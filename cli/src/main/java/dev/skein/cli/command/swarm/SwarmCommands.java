@@ -1,6 +1,5 @@
 package dev.skein.cli.command.swarm;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.DevClusterFinder;
@@ -129,23 +128,15 @@ public final class SwarmCommands {
             "skein swarm init",
             "skein swarm init --advertise-addr 192.168.99.100",
             "skein swarm init --force-new-cluster")
-        .does(SwarmCommands::runInit);
+        .calls(SwarmCommands::runInit);
   }
 
-  private static int runInit(CommandContext context, Arguments arguments) throws IOException {
-    JsonObject request = new JsonObject();
+  private static int runInit(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     boolean again = arguments.is("force-new-cluster");
-    String listen = arguments.text("listen-addr");
-    String availability = arguments.text("availability");
     // A recovered swarm keeps settings that are not given.
-    if (!again || listen != null) {
-      request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
-    }
-    arguments.copy("advertise-addr", request, "AdvertiseAddr");
-    arguments.copy("data-path-addr", request, "DataPathAddr");
-    if (!again || availability != null) {
-      request.addProperty("Availability", availability == null ? "active" : availability);
-    }
+    JsonObject request = again ? new JsonObject() : defaultPlace();
+    copyPlace(arguments, request);
     if (!again) {
       useLocalAddress(context, arguments, request, "");
     }
@@ -155,28 +146,22 @@ public final class SwarmCommands {
     }
     arguments.copy("default-addr-pool-mask-length", request, "SubnetSize");
     arguments.copy("data-path-port", request, "DataPathPort");
-    JsonObject spec = new JsonObject();
-    applySettings(spec, arguments);
-    request.add("Spec", spec);
-    try (EngineClient client = context.client()) {
-      JsonElement answer = client.post("/swarm/init", request);
-      String id = answer.isJsonPrimitive() ? answer.getAsString() : "";
-      context.println("Swarm initialized: current node (" + id + ") is now a manager.\n");
-      printJoin(context, client, id, "worker");
-      context.println(
-          "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
-              + " instructions.\n");
-      if (arguments.is("autolock")) {
-        SwarmLock.printKey(context, client, false);
-      }
+    applySettings(Json.make(request, "Spec"), arguments);
+    JsonElement answer = client.post("/swarm/init", request);
+    String id = answer.isJsonPrimitive() ? answer.getAsString() : "";
+    context.println("Swarm initialized: current node (" + id + ") is now a manager.\n");
+    printJoin(context, client, id, "worker");
+    context.println(
+        "To add a manager to this swarm, run 'skein swarm join-token manager' and follow the"
+            + " instructions.\n");
+    if (arguments.is("autolock")) {
+      SwarmLock.printKey(context, client, false);
     }
     return ExitCode.SUCCESS;
   }
 
   static void applySettings(JsonObject spec, Arguments arguments) {
-    if (arguments.has("autolock")) {
-      Json.make(spec, "EncryptionConfig").addProperty("AutoLockManagers", arguments.is("autolock"));
-    }
+    arguments.copy("autolock", spec, "EncryptionConfig.AutoLockManagers");
     arguments.copy("cert-expiry", spec, "CAConfig.NodeCertExpiry");
     arguments.copy("dispatcher-heartbeat", spec, "Dispatcher.HeartbeatPeriod");
     arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
@@ -197,35 +182,41 @@ public final class SwarmCommands {
             AVAILABILITY,
             EPHEMERAL,
             EPHEMERAL_AFTER)
-        .arguments(1, 1)
         .examples("skein swarm join --token SWMTKN-1-… 192.168.99.100:2377")
-        .does(SwarmCommands::runJoin);
+        .calls(SwarmCommands::runJoin);
   }
 
-  private static int runJoin(CommandContext context, Arguments arguments) throws IOException {
+  private static int runJoin(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String token = arguments.text("token");
     if (token == null || token.isEmpty()) {
       throw new UsageException("--token is missing: run 'skein swarm join-token' on a manager");
     }
+    JsonObject request = defaultPlace();
+    copyPlace(arguments, request);
+    useLocalAddress(context, arguments, request, UserText.pasted(arguments.argument(0)));
+    Json.set(request, "RemoteAddrs", arguments.positional());
+    request.addProperty("JoinToken", token);
+    addEphemeral(request, arguments);
+    client.post("/swarm/join", request);
+    boolean manager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
+    context.println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
+    return ExitCode.SUCCESS;
+  }
+
+  private static JsonObject defaultPlace() {
     JsonObject request = new JsonObject();
-    String listen = arguments.text("listen-addr");
-    request.addProperty("ListenAddr", listen == null ? LISTEN.fallback() : listen);
+    request.addProperty("ListenAddr", LISTEN.fallback());
+    request.addProperty("Availability", AVAILABILITY.fallback());
+    return request;
+  }
+
+  /// Writes the given addresses and availability of a node into a request.
+  static void copyPlace(Arguments arguments, JsonObject request) {
+    arguments.copy("listen-addr", request, "ListenAddr");
     arguments.copy("advertise-addr", request, "AdvertiseAddr");
     arguments.copy("data-path-addr", request, "DataPathAddr");
-    useLocalAddress(context, arguments, request, UserText.pasted(arguments.argument(0)));
-    JsonArray remotes = new JsonArray();
-    remotes.add(arguments.argument(0));
-    request.add("RemoteAddrs", remotes);
-    request.addProperty("JoinToken", token);
-    String availability = arguments.text("availability");
-    request.addProperty("Availability", availability == null ? "active" : availability);
-    addEphemeral(request, arguments);
-    try (EngineClient client = context.client()) {
-      client.post("/swarm/join", request);
-      boolean manager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
-      context.println("This node joined a swarm as a " + (manager ? "manager." : "worker."));
-    }
-    return ExitCode.SUCCESS;
+    arguments.copy("availability", request, "Availability");
   }
 
   /// Gives a node of a local cluster its address, unless the user has named one.
@@ -245,31 +236,29 @@ public final class SwarmCommands {
         .flags(
             Flag.bool("rotate", "Make a new token; the old one is void"),
             Flag.bool("quiet", 'q', "Print only the token"))
-        .arguments(1, 1)
         .words("worker", "manager")
         .examples("skein swarm join-token worker", "skein swarm join-token --rotate -q manager")
-        .does(SwarmCommands::runJoinToken);
+        .calls(SwarmCommands::runJoinToken);
   }
 
-  private static int runJoinToken(CommandContext context, Arguments arguments) throws IOException {
+  private static int runJoinToken(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String role = arguments.argument(0);
     if (!role.equals("worker") && !role.equals("manager")) {
       throw new UsageException("unknown role \"" + role + "\": worker or manager");
     }
     boolean quiet = arguments.is("quiet");
-    try (EngineClient client = context.client()) {
-      if (arguments.is("rotate")) {
-        String which = role.equals("worker") ? "rotateWorkerToken" : "rotateManagerToken";
-        change(client, query -> query.with(which, "true"), spec -> {});
-        if (!quiet) {
-          context.println("Successfully rotated " + role + " join token.\n");
-        }
+    if (arguments.is("rotate")) {
+      String which = role.equals("worker") ? "rotateWorkerToken" : "rotateManagerToken";
+      change(client, query -> query.with(which, "true"), spec -> {});
+      if (!quiet) {
+        context.println("Successfully rotated " + role + " join token.\n");
       }
-      if (quiet) {
-        context.println(token(client.object("/swarm"), role));
-      } else {
-        printJoin(context, client, Json.text(client.object("/info"), "Swarm.NodeID"), role);
-      }
+    }
+    if (quiet) {
+      context.println(token(client.object("/swarm"), role));
+    } else {
+      printJoin(context, client, Json.text(client.object("/info"), "Swarm.NodeID"), role);
     }
     return ExitCode.SUCCESS;
   }
@@ -279,8 +268,7 @@ public final class SwarmCommands {
     client.change(
         () -> {
           JsonObject swarm = client.object("/swarm");
-          Query query =
-              Query.of("/swarm/update").with("version", Json.number(swarm, "Version.Index", 0));
+          Query query = Query.of("/swarm/update").version(swarm);
           ask.accept(query);
           JsonObject spec = Json.object(swarm, "Spec");
           editSpec.accept(spec);
@@ -294,7 +282,7 @@ public final class SwarmCommands {
 
   static void printJoin(CommandContext context, EngineClient client, String nodeId, String role)
       throws IOException {
-    JsonObject node = client.object(Query.of("/nodes", nodeId).toString());
+    JsonObject node = client.object("/nodes", nodeId);
     JsonObject swarm = client.object("/swarm");
     String address = Json.text(node, "ManagerStatus.Addr");
     context.println("To add a " + role + " to this swarm, run the following command:\n");
@@ -312,11 +300,9 @@ public final class SwarmCommands {
         .flags(
             Flag.bool("force", 'f', "Leave even as a manager, and even if this costs the quorum"))
         .examples("skein swarm leave", "skein swarm leave --force")
-        .does(
-            (context, arguments) -> {
-              try (EngineClient client = context.client()) {
-                client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
-              }
+        .calls(
+            (context, arguments, client) -> {
+              client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
               context.println("Node left the swarm.");
               return ExitCode.SUCCESS;
             });

@@ -1,12 +1,13 @@
 package dev.skein.cli.command.swarm;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Duration;
+import com.google.protobuf.Empty;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -15,6 +16,12 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.Sha256;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.PackageChunk;
+import dev.skein.proto.v1.Upgrade;
+import dev.skein.proto.v1.UpgradeRequest;
+import dev.skein.proto.v1.UpgradeState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -22,7 +29,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
-import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Set;
 
@@ -55,10 +61,11 @@ final class SwarmUpgrade {
             "skein swarm upgrade --package skein_0.2.0_amd64.deb",
             "skein swarm upgrade --package skein_0.2.0_amd64.deb --node web-1",
             "skein swarm upgrade --rollback")
-        .does(SwarmUpgrade::run);
+        .calls(SwarmUpgrade::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String file = arguments.text("package");
     boolean rollback = arguments.is("rollback");
     boolean stop = arguments.is("stop");
@@ -69,35 +76,38 @@ final class SwarmUpgrade {
     if (file == null && !rollback && other != null) {
       throw new UsageException("--" + other + " needs --package or --rollback");
     }
-    JsonObject request = new JsonObject();
-    request.add("Nodes", Json.strings(arguments.texts("node")));
-    arguments.copy("timeout", request, "Timeout");
-    arguments.copy("monitor", request, "Monitor");
-    try (EngineClient client = context.client()) {
-      if (file != null) {
-        request.addProperty("Digest", upload(context, client, Path.of(file)));
-      } else if (rollback || stop) {
-        request.addProperty(stop ? "Stop" : "Rollback", true);
-      } else {
-        return follow(context, client, current(client), arguments);
-      }
-      return follow(context, client, client.post(PATH, request), arguments);
+    TypedClient typed = new TypedClient(client);
+    UpgradeRequest.Builder request =
+        UpgradeRequest.newBuilder().addAllNodes(arguments.texts("node"));
+    arguments.all("timeout", Long.class).forEach(nanos -> request.setTimeout(duration(nanos)));
+    arguments.all("monitor", Long.class).forEach(nanos -> request.setMonitor(duration(nanos)));
+    if (file != null) {
+      request.setDigest(upload(context, typed, Path.of(file)));
+    } else if (rollback) {
+      request.setRollback(true);
+    } else if (stop) {
+      request.setStop(true);
+    } else {
+      return follow(context, typed, current(typed), arguments);
     }
+    Upgrade begun = typed.post(PATH, request.build(), Upgrade.getDefaultInstance());
+    return follow(context, typed, begun, arguments);
+  }
+
+  private static Duration duration(long nanos) {
+    return Times.proto(java.time.Duration.ofNanos(nanos));
   }
 
   /// Returns the package's digest.
-  private static String upload(CommandContext context, EngineClient client, Path file)
+  private static String upload(CommandContext context, TypedClient client, Path file)
       throws IOException {
     String digest = digest(file);
-    context.println("Sending " + file.getFileName() + " (sha256:" + digest + ").");
-    context.out().flush();
+    context.announce("Sending " + file.getFileName() + " (sha256:" + digest + ").");
     try (InputStream in = Files.newInputStream(file)) {
       for (long offset = 0, size = Files.size(file); offset < size; offset += CHUNK_BYTES) {
-        JsonObject chunk = new JsonObject();
-        chunk.addProperty("Digest", digest);
-        chunk.addProperty("Offset", offset);
-        chunk.addProperty("Data", Base64.getEncoder().encodeToString(in.readNBytes(CHUNK_BYTES)));
-        client.post(PATH + "/package", chunk);
+        PackageChunk.Builder chunk = PackageChunk.newBuilder().setDigest(digest).setOffset(offset);
+        chunk.setData(ByteString.copyFrom(in.readNBytes(CHUNK_BYTES)));
+        client.post(PATH + "/package", chunk.build(), Empty.getDefaultInstance());
       }
     } catch (UnknownOutcomeException e) {
       throw new FailureException("the upload broke off, and nothing was changed: try again");
@@ -120,36 +130,38 @@ final class SwarmUpgrade {
     }
   }
 
-  private static JsonElement current(EngineClient client) throws IOException {
-    return Json.object(client.object("/swarm"), "Upgrade");
+  private static Upgrade current(TypedClient client) throws IOException {
+    return client.get("/swarm", Cluster.getDefaultInstance()).getUpgrade();
   }
 
   /// Prints the progress. The daemon that answers restarts, too.
   private static int follow(
-      CommandContext context, EngineClient client, JsonElement begun, Arguments arguments)
+      CommandContext context, TypedClient client, Upgrade begun, Arguments arguments)
       throws IOException {
-    String id = Json.text(begun, "ID");
+    String id = begun.getId();
     if (id.isEmpty()) {
       throw new UsageException("this swarm has had no upgrade: start one with --package FILE");
     }
     long patience =
-        SILENT_TRIALS_MAX * (Json.number(begun, "Timeout", 0) + Json.number(begun, "Monitor", 0));
+        SILENT_TRIALS_MAX
+            * Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor())).toNanos();
     long heardAt = context.nanoTime();
     context.interrupts().arm();
     String shown = "";
-    for (JsonElement now = begun; Json.text(now, "ID").equals(id); ) {
-      String message = Json.text(now, "Message");
-      boolean stopped = Json.text(now, "State").equals("stopped");
+    for (Upgrade now = begun; now.getId().equals(id); ) {
+      String message = now.getMessage();
+      boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
       if (stopped && !arguments.is("stop")) {
         context.err().println(message);
         return ExitCode.FAILURE;
       }
       if (!message.equals(shown)) {
-        context.println(message);
-        context.out().flush();
+        context.announce(message);
         shown = message;
       }
-      if (stopped || Json.text(now, "State").equals("completed") || arguments.is("detach")) {
+      if (stopped
+          || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
+          || arguments.is("detach")) {
         return ExitCode.SUCCESS;
       }
       if (context.interrupts().await(LOOK_AGAIN_NANOS)) {
@@ -160,7 +172,7 @@ final class SwarmUpgrade {
         now = current(client);
         heardAt = context.nanoTime();
       } catch (UnreachableException | ApiException e) {
-        client.close();
+        client.untyped().close();
         if (context.nanoTime() - heardAt > patience) {
           context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
           return ExitCode.UNKNOWN;

@@ -1,6 +1,5 @@
 package dev.skein.cli.command.system;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -18,16 +17,13 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
-import java.util.StringJoiner;
+import java.util.List;
 
 /// `skein audit`
 public final class AuditCommand {
   private static final String TABLE =
       "{{.Time}}\t{{.Node}}\t{{.User}}\t{{.From}}\t{{.Action}}\t{{if"
           + " .Target}}{{.Target}}{{else}}{{.ID}}{{end}}\t{{.Outcome}}\t{{.Index}}\t{{.Details}}";
-  private static final String[] FIELDS = {
-    "Time", "Node", "User", "From", "Action", "Target", "ID", "Outcome", "Index", "Details"
-  };
 
   private static final int TAIL_DEFAULT = 100;
 
@@ -40,7 +36,7 @@ public final class AuditCommand {
                 + " managers, another node its own. Filters: action, node, outcome, target, user.")
         .flags(
             Filters.FILTER,
-            Filters.FORMAT.byDefault("table"),
+            Filters.FORMAT,
             Flag.string("since", "string", "Show only records since this time"),
             Flag.string("until", "string", "Show only records until this time"),
             Flag.string("tail", 'n', "number", "Show this many of the latest records")
@@ -64,41 +60,41 @@ public final class AuditCommand {
     }
     JsonObject answer = client.object(query.toString());
     String format = arguments.text("format");
-    Listing listing = new Listing(TABLE, "ID").fields(FIELDS);
+    Listing<JsonElement> listing = listing(context.zone());
     for (JsonElement record : Json.array(answer, "Records")) {
-      listing.add("json".equals(format) ? record.getAsJsonObject() : row(record, context.zone()));
+      listing.addRow("json".equals(format) ? record.getAsJsonObject() : listing.row(record));
     }
     context.out().print(listing.render(format, false));
     context.out().flush();
     if (tail == null && Json.array(answer, "Records").size() == TAIL_DEFAULT) {
       context.err().println("Only the latest records are shown: use --tail or --until for others.");
     }
-    JsonArray warnings = Json.array(answer, "Warnings");
-    for (JsonElement warning : warnings) {
-      context.printError("Incomplete: " + warning.getAsString());
-    }
+    List<String> warnings = Json.texts(answer, "Warnings");
+    warnings.forEach(warning -> context.printError("Incomplete: " + warning));
     return warnings.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
   }
 
-  private static JsonObject row(JsonElement record, ZoneId zone) {
-    JsonObject row = new JsonObject();
-    for (String field : FIELDS) {
-      row.addProperty(field, Json.text(record, field));
+  private static Listing<JsonElement> listing(ZoneId zone) {
+    Listing<JsonElement> listing = new Listing<>(TABLE, "ID");
+    listing.field("Time", record -> time(Json.text(record, "Time"), zone));
+    for (String name : List.of("Node", "User", "From", "Action", "Target", "ID")) {
+      listing.field(name, record -> Json.text(record, name));
     }
-    Instant time = Human.instant(Json.text(record, "Time"));
-    if (time != null) {
-      row.addProperty(
-          "Time", DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(zone).withNano(0)));
-    }
+    return listing
+        .field("Outcome", AuditCommand::outcome)
+        .field("Index", record -> Json.text(record, "Index"))
+        .field("Details", record -> String.join(" ", Json.texts(record, "Details")));
+  }
+
+  private static String time(String text, ZoneId zone) {
+    Instant time = Human.instant(text);
+    return time == null
+        ? text
+        : DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(zone).withNano(0));
+  }
+
+  private static String outcome(JsonElement record) {
     String reason = Json.text(record, "Reason");
-    if (!reason.isEmpty()) {
-      row.addProperty("Outcome", Json.text(record, "Outcome") + ": " + reason);
-    }
-    StringJoiner details = new StringJoiner(" ");
-    for (JsonElement detail : Json.array(record, "Details")) {
-      details.add(detail.getAsString());
-    }
-    row.addProperty("Details", details.toString());
-    return row;
+    return Json.text(record, "Outcome") + (reason.isEmpty() ? "" : ": " + reason);
   }
 }

@@ -5,6 +5,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -17,10 +18,12 @@ import dev.skein.model.UserText;
 import dev.skein.template.Template;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.Reader;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
@@ -49,10 +52,11 @@ public final class EventsCommand {
             "skein events --since 10m --until 0s --filter type=service",
             "skein events --after-index 1042 --format json",
             "skein events --format '{{.Type}} {{.Action}} {{.Actor.Attributes.name}}'")
-        .does(EventsCommand::run);
+        .calls(EventsCommand::run);
   }
 
-  private static int run(CommandContext context, Arguments arguments) throws IOException {
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
     String format = arguments.text("format");
     Template template =
         format == null || format.isEmpty() || format.equals("json")
@@ -67,9 +71,8 @@ public final class EventsCommand {
     }
     query.filters(Filters.of(arguments));
     ZoneId zone = context.zone();
-    try (EngineClient client = context.client();
-        InputStreamReader reader =
-            new InputStreamReader(client.stream(query.toString()).body(), StandardCharsets.UTF_8)) {
+    try (Reader reader =
+        new InputStreamReader(client.stream(query.toString()).body(), StandardCharsets.UTF_8)) {
       Json.Sequence events = new Json.Sequence(reader);
       for (JsonElement event = events.next(); event != null; event = events.next()) {
         context.out().println(line(event, format, template, zone));
@@ -95,17 +98,12 @@ public final class EventsCommand {
   /// Adds the names that Docker's templates use for fields that are in lower case in the API.
   private static JsonElement withDockersNames(JsonElement event) {
     JsonObject named = event.getAsJsonObject();
-    alias(named, "time", "Time");
-    alias(named, "timeNano", "TimeNano");
-    alias(named, "scope", "Scope");
-    return named;
-  }
-
-  private static void alias(JsonObject event, String name, String dockersName) {
-    JsonElement value = event.get(name);
-    if (value != null) {
-      event.add(dockersName, value);
+    for (String name : List.of("time", "timeNano", "scope")) {
+      if (named.has(name)) {
+        named.add(Human.capital(name), named.get(name));
+      }
     }
+    return named;
   }
 
   /// An event in Docker's format: time, type, action, actor, and attributes sorted by name.

@@ -1,19 +1,16 @@
 package dev.skein.cli.command.system;
 
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.swarm.BackupFlags;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.template.Template;
 import java.io.IOException;
 
 /// `skein info`
@@ -24,8 +21,7 @@ public final class InfoCommand {
     return Leaf.of(
             "[OPTIONS]",
             "Show the state of the daemon and its swarm, and what this node can't do and why.")
-        .flags(
-            Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
+        .flags(Inspection.FORMAT_ONE)
         .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
         .readOnly()
         .calls(InfoCommand::run);
@@ -34,14 +30,9 @@ public final class InfoCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     JsonObject info = client.object("/info");
-    String format = arguments.text("format");
-    if (format == null || format.isEmpty()) {
-      context.out().print(words(info, client.endpoint().toString()));
-    } else if (format.equals("json")) {
-      context.println(Json.write(info));
-    } else {
-      context.out().println(Template.parse(Listing.unescape(format), false).apply(info));
-    }
+    context
+        .out()
+        .print(Inspection.text(arguments, info, words(info, client.endpoint().toString())));
     return ExitCode.SUCCESS;
   }
 
@@ -81,17 +72,11 @@ public final class InfoCommand {
         BackupFlags.show(Json.object(info, "Swarm.Cluster"), sheet);
       }
       sheet.innerIf("Node Address", Json.text(info, "Swarm.NodeAddr"));
-      if (!Json.array(info, "Swarm.RemoteManagers").isEmpty()) {
-        sheet.heading(" Manager Addresses");
-        for (JsonElement remote : Json.array(info, "Swarm.RemoteManagers")) {
-          sheet.item(Json.text(remote, "Addr"));
-        }
-      }
+      sheet.section(" Manager Addresses");
+      Json.array(info, "Swarm.RemoteManagers").forEach(each -> sheet.item(Json.text(each, "Addr")));
     }
-    if (!Json.array(info, "Warnings").isEmpty()) {
-      sheet.heading("Warnings");
-      Json.array(info, "Warnings").forEach(warning -> sheet.item(warning.getAsString()));
-    }
+    sheet.section("Warnings");
+    Json.texts(info, "Warnings").forEach(sheet::item);
     return sheet.toString();
   }
 }

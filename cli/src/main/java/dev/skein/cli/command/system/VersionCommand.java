@@ -4,17 +4,14 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.model.Release;
-import dev.skein.template.Template;
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 
 /// `skein version`
 public final class VersionCommand {
@@ -34,8 +31,7 @@ public final class VersionCommand {
 
   public static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "Show the versions of the client and of the daemon.")
-        .flags(
-            Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything"))
+        .flags(Inspection.FORMAT_ONE)
         .examples("skein version", "skein version --format '{{.Server.Version}}'")
         .readOnly()
         .does(VersionCommand::run);
@@ -55,7 +51,7 @@ public final class VersionCommand {
     } catch (UnreachableException e) {
       unreachable = e;
     }
-    context.out().print(text(versions, arguments.text("format")));
+    context.out().print(Inspection.text(arguments, versions, words(versions)));
     if (unreachable != null) {
       context.out().flush();
       throw unreachable;
@@ -63,12 +59,7 @@ public final class VersionCommand {
     return ExitCode.SUCCESS;
   }
 
-  private static String text(JsonObject versions, @Nullable String format) {
-    if (format != null && !format.isEmpty()) {
-      return format.equals("json")
-          ? Json.write(versions) + "\n"
-          : Template.parse(Listing.unescape(format), false).apply(versions) + "\n";
-    }
+  private static String words(JsonObject versions) {
     PrettyFields sheet = new PrettyFields();
     sheet.heading("Client");
     sheet.inner("Version", version());

@@ -38,7 +38,6 @@ public final class ExecCommand {
             Flag.string("user", 'u', "string", "Run as this user: name|uid[:group|gid]"),
             Flag.string("workdir", 'w', "string", "Run in this directory"))
         .optionsFirst()
-        .arguments(2, Integer.MAX_VALUE)
         .naming(Naming.SERVICES)
         .examples(
             "skein exec -it web sh",
@@ -75,10 +74,8 @@ public final class ExecCommand {
 
   private static JsonObject config(
       CommandContext context, Arguments arguments, List<Integer> size) {
-    JsonArray command = new JsonArray();
-    arguments.positional().stream()
-        .skip(arguments.argument(1).equals("--") ? 2 : 1)
-        .forEach(command::add);
+    List<String> words = arguments.positional();
+    List<String> command = words.subList(words.get(1).equals("--") ? 2 : 1, words.size());
     JsonArray env = new JsonArray();
     for (String variable : arguments.texts("env")) {
       String own = context.environment().get(variable);
@@ -87,7 +84,7 @@ public final class ExecCommand {
     JsonArray consoleSize = new JsonArray();
     size.forEach(consoleSize::add);
     JsonObject config = new JsonObject();
-    config.add("Cmd", command);
+    config.add("Cmd", Json.strings(command));
     config.add("Env", env);
     config.add("ConsoleSize", consoleSize);
     config.addProperty("User", arguments.text("user"));

@@ -2,7 +2,6 @@ package dev.skein.cli.command.task;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
@@ -11,7 +10,7 @@ public final class NodeLookup {
   private NodeLookup() {}
 
   public static JsonObject get(EngineClient client, String reference) throws IOException {
-    return client.object(Query.of("/nodes", id(client, reference)).toString());
+    return client.object("/nodes", id(client, reference));
   }
 
   /// The reference for a request's path: `self` becomes the id of the daemon's own node.

@@ -1,24 +1,30 @@
 package dev.skein.cli.command.task;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
-import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
-import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeSample;
+import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.ServiceSample;
+import dev.skein.proto.v1.ServiceTraffic;
+import dev.skein.proto.v1.StatsResponse;
+import dev.skein.proto.v1.TaskSample;
+import dev.skein.proto.v1.TaskStats;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.StringJoiner;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /// `skein stats`, `skein service stats`, `skein node top` and `skein top`: tables redrawn until
@@ -27,6 +33,8 @@ public final class Stats {
   private static final long PERIOD_NANOS = 2_000_000_000;
   private static final double NANOS_PER_CPU = 1e9;
   private static final String UNKNOWN = "--";
+  private static final String BLOCK_IO = "BLOCK I/O PER SECOND";
+  private static final String NET_IO = "NET I/O PER SECOND";
 
   private static final Flag NO_STREAM =
       Flag.bool("no-stream", "Print once and end, as without a terminal");
@@ -44,235 +52,198 @@ public final class Stats {
   /// Asks the daemon and builds the tables.
   @FunctionalInterface
   private interface Screen {
-    List<Listing> from(EngineClient client) throws IOException;
+    List<Listing<?>> from(TypedClient client, List<String> names) throws IOException;
   }
 
   public static Leaf service() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
             "Show what the tasks of a service use now, and what goes through the mesh for it.")
-        .flags(NO_STREAM, Filters.FORMAT.byDefault("table"))
-        .arguments(1, 1)
+        .flags(NO_STREAM, Filters.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service stats web", "skein service stats --no-stream --format json web")
-        .does(
-            (context, arguments) ->
-                run(
-                    context,
-                    arguments,
-                    Query.of("/skein/v1/services", arguments.argument(0)).path("/stats").toString(),
-                    answer -> List.of(tasks(answer), services(answer))));
+        .calls(showing(Stats::ofService));
+  }
+
+  private static List<Listing<?>> ofService(TypedClient client, List<String> names)
+      throws IOException {
+    StatsResponse answer = ask(client, Query.of("/skein/v1/services", names.getFirst()));
+    return List.of(tasks().addAll(answer.getTasksList()), services(answer));
   }
 
   public static Leaf everyTask() {
     return Leaf.of("[OPTIONS] [SERVICE...]", "Show what tasks use now, on all nodes.")
-        .flags(NO_STREAM, Filters.FORMAT.byDefault("table"))
-        .arguments(0, Integer.MAX_VALUE)
+        .flags(NO_STREAM, Filters.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein stats", "skein stats --no-stream web db")
-        .does(
-            (context, arguments) ->
-                show(
-                    context,
-                    arguments,
-                    client -> List.of(tasks(tasksOf(client, arguments.positional())))));
+        .calls(showing(Stats::ofTasks));
   }
 
   /// The tasks of these services, or else of all nodes.
-  private static JsonObject tasksOf(EngineClient client, List<String> services) throws IOException {
+  private static List<Listing<?>> ofTasks(TypedClient client, List<String> services)
+      throws IOException {
     List<Query> sources = new ArrayList<>();
     services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
     if (services.isEmpty()) {
-      client.each(
-          "/nodes", node -> sources.add(Query.of("/skein/v1/nodes", Json.text(node, "ID"))));
+      for (Node node : client.list("/nodes", Node.getDefaultInstance())) {
+        sources.add(Query.of("/skein/v1/nodes", node.getId()));
+      }
     }
-    JsonArray tasks = new JsonArray();
+    Listing<TaskSample> tasks = tasks();
     for (Query source : sources) {
-      tasks.addAll(Json.array(client.object(source.path("/stats").toString()), "Tasks"));
+      tasks.addAll(ask(client, source).getTasksList());
     }
-    JsonObject all = new JsonObject();
-    all.add("Tasks", tasks);
-    return all;
+    return List.of(tasks);
   }
 
   public static Leaf node() {
     return Leaf.of(
             "[OPTIONS] [NODE]", "Show what nodes use now; with a name, one node and its tasks.")
-        .flags(NO_STREAM, Filters.FORMAT.byDefault("table"))
-        .arguments(0, 1)
+        .flags(NO_STREAM, Filters.FORMAT)
         .naming(Naming.NODES)
         .examples("skein node top", "skein node top node-2", "skein node top --no-stream self")
-        .does(Stats::runNode);
+        .calls(showing(Stats::ofNode));
   }
 
-  private static int runNode(CommandContext context, Arguments arguments) throws IOException {
-    if (arguments.positional().isEmpty()) {
-      return run(context, arguments, "/skein/v1/stats", answer -> List.of(nodes(answer)));
+  private static List<Listing<?>> ofNode(TypedClient client, List<String> names)
+      throws IOException {
+    if (names.isEmpty()) {
+      return List.of(nodes(ask(client, Query.of("/skein/v1"))));
     }
-    String id;
-    try (EngineClient client = context.client()) {
-      id = NodeLookup.id(client, arguments.argument(0));
-    }
-    return run(
-        context,
-        arguments,
-        Query.of("/skein/v1/nodes", id).path("/stats").toString(),
-        answer -> List.of(nodes(answer), tasks(answer)));
+    String id = NodeLookup.id(client.untyped(), names.getFirst());
+    StatsResponse answer = ask(client, Query.of("/skein/v1/nodes", id));
+    return List.of(nodes(answer), tasks().addAll(answer.getTasksList()));
   }
 
   public static Leaf cluster() {
     return Leaf.of("[OPTIONS]", "Show what nodes and services use now.")
-        .flags(NO_STREAM, Filters.FORMAT.byDefault("table"))
+        .flags(NO_STREAM, Filters.FORMAT)
         .examples("skein top", "skein top --no-stream")
-        .does(
-            (context, arguments) ->
-                run(
-                    context,
-                    arguments,
-                    "/skein/v1/stats",
-                    answer -> List.of(nodes(answer), services(answer))));
+        .calls(showing(Stats::ofCluster));
   }
 
-  private static int run(
-      CommandContext context,
-      Arguments arguments,
-      String path,
-      Function<JsonObject, List<Listing>> tables)
+  private static List<Listing<?>> ofCluster(TypedClient client, List<String> none)
       throws IOException {
-    return show(context, arguments, client -> tables.apply(client.object(path)));
+    StatsResponse answer = ask(client, Query.of("/skein/v1"));
+    return List.of(nodes(answer), services(answer));
+  }
+
+  private static StatsResponse ask(TypedClient client, Query of) throws IOException {
+    return client.get(of.path("/stats").toString(), StatsResponse.getDefaultInstance());
   }
 
   /// A custom format prints only the first table, as a template fits one kind of row.
-  private static int show(CommandContext context, Arguments arguments, Screen screen)
-      throws IOException {
-    String format = arguments.text("format");
-    boolean plain = format == null || format.isEmpty() || format.equals("table");
-    boolean live = context.terminal() && !arguments.is("no-stream");
-    if (live) {
-      context.interrupts().arm();
-    }
-    try (EngineClient client = context.client()) {
-      while (true) {
-        List<Listing> shown = screen.from(client);
-        StringBuilder text = new StringBuilder(live ? "\u001b[H\u001b[J" : "");
-        for (Listing table : plain ? shown : shown.subList(0, 1)) {
-          text.append(table == shown.getFirst() ? "" : "\n").append(table.render(format, false));
-        }
+  private static ClientAction showing(Screen screen) {
+    return (context, arguments, client) -> {
+      String format = arguments.text("format", "");
+      boolean plain = format.isEmpty() || format.equals("table");
+      boolean live = context.terminal() && !arguments.is("no-stream");
+      if (live) {
+        context.interrupts().arm();
+      }
+      do {
+        List<Listing<?>> shown = screen.from(new TypedClient(client), arguments.positional());
+        StringJoiner text = new StringJoiner("\n", live ? "\u001b[H\u001b[J" : "", "");
+        (plain ? shown : shown.subList(0, 1)).forEach(each -> text.add(each.render(format, false)));
         context.out().print(text);
         context.out().flush();
-        if (!live || context.interrupts().await(PERIOD_NANOS) || context.out().checkError()) {
-          return ExitCode.SUCCESS;
-        }
-      }
-    }
+      } while (live && !context.interrupts().await(PERIOD_NANOS) && !context.out().checkError());
+      return ExitCode.SUCCESS;
+    };
   }
 
-  private static Listing tasks(JsonObject answer) {
-    Listing listing =
-        new Listing(TASKS, "ID")
-            .fields("ID", "Name", "Node")
-            .field("CPUPerc", "CPU %")
-            .field("MemUsage", "MEM USAGE / LIMIT")
-            .field("MemPerc", "MEM %")
-            .field("BlockIO", "BLOCK I/O PER SECOND")
-            .fields("PIDs");
-    for (JsonElement task : Json.array(answer, "Tasks")) {
-      JsonObject row = new JsonObject();
-      row.addProperty("ID", Json.text(task, "TaskID"));
-      row.addProperty("Name", Json.text(task, "Name"));
-      row.addProperty("Node", Json.text(task, "Hostname"));
-      boolean known = Json.at(task, "Usage") != null;
-      row.addProperty(
-          "CPUPerc", known ? cpu((double) Json.number(task, "Usage.NanoCPUs", 0)) : UNKNOWN);
-      addMemory(row, task, known);
-      row.addProperty("BlockIO", known ? blockIo(task) : UNKNOWN);
-      row.addProperty(
-          "PIDs", known ? Long.toString(Json.number(task, "Usage.Processes", 0)) : UNKNOWN);
-      listing.add(row);
-    }
-    return listing;
+  private static Listing<TaskSample> tasks() {
+    return new Listing<TaskSample>(TASKS, "ID")
+        .field("ID", TaskSample::getTaskId)
+        .field("Name", TaskSample::getName)
+        .field("Node", TaskSample::getHostname)
+        .field("CPUPerc", "CPU %", reported((used, _) -> cpu(used.getNanoCpus(), 1)))
+        .field(
+            "MemUsage",
+            "MEM USAGE / LIMIT",
+            reported((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
+        .field("MemPerc", "MEM %", reported((used, has) -> memory(used.getMemoryBytes(), has)))
+        .field(
+            "BlockIO",
+            BLOCK_IO,
+            reported(
+                (used, _) -> pair(used.getReadBytesPerSecond(), used.getWrittenBytesPerSecond())))
+        .field("PIDs", reported((used, _) -> Integer.toString(used.getProcesses())));
   }
 
-  private static Listing nodes(JsonObject answer) {
-    Listing listing =
-        new Listing(NODES, "ID")
-            .fields("ID")
-            .field("Name", "NODE")
-            .fields("Tasks")
-            .field("CPUPerc", "CPU %")
-            .field("MemUsage", "MEM USAGE / TOTAL")
-            .field("MemPerc", "MEM %")
-            .field("NetIO", "NET I/O PER SECOND")
-            .field("BlockIO", "BLOCK I/O PER SECOND");
-    for (JsonElement node : Json.array(answer, "Nodes")) {
-      JsonObject row = new JsonObject();
-      row.addProperty("ID", Json.text(node, "NodeID"));
-      row.addProperty("Name", Json.text(node, "Hostname"));
-      row.addProperty("Tasks", Json.number(node, "RunningTasks", 0));
-      boolean known = Json.at(node, "Usage") != null;
-      double cpus = Math.max(1, Json.number(node, "Capacity.NanoCPUs", 0) / NANOS_PER_CPU);
-      row.addProperty(
-          "CPUPerc", known ? cpu(Json.number(node, "Usage.NanoCPUs", 0) / cpus) : UNKNOWN);
-      addMemory(row, node, known);
-      row.addProperty("NetIO", known ? netIo(Json.object(node, "Usage")) : UNKNOWN);
-      row.addProperty("BlockIO", known ? blockIo(node) : UNKNOWN);
-      listing.add(row);
-    }
-    return listing;
+  /// A cell that needs a recent report of the task.
+  private static Function<TaskSample, String> reported(
+      BiFunction<TaskStats, Resources, String> cell) {
+    return task -> task.hasUsage() ? cell.apply(task.getUsage(), task.getCapacity()) : UNKNOWN;
   }
 
-  private static Listing services(JsonObject answer) {
-    Listing listing =
-        new Listing(SERVICES, "ID")
-            .fields("ID")
-            .field("Name", "SERVICE")
-            .fields("Tasks", "CPUs", "Memory", "Connections")
-            .field("ConnectionRate", "CONNECTIONS PER SECOND")
-            .field("NetIO", "NET I/O PER SECOND");
-    for (JsonElement service : Json.array(answer, "Services")) {
-      JsonObject row = new JsonObject();
-      row.addProperty("ID", Json.text(service, "ServiceID"));
-      row.addProperty("Name", Json.text(service, "Name"));
-      row.addProperty("Tasks", Json.number(service, "RunningTasks", 0));
-      row.addProperty("CPUs", decimal(Json.number(service, "NanoCPUs", 0) / NANOS_PER_CPU));
-      row.addProperty("Memory", Human.bytes(Json.number(service, "MemoryBytes", 0)));
-      JsonObject traffic = Json.object(service, "Traffic");
-      boolean published = !traffic.isEmpty();
-      row.addProperty(
-          "Connections", published ? Long.toString(Json.number(traffic, "Open", 0)) : UNKNOWN);
-      row.addProperty("ConnectionRate", published ? decimal(rate(traffic)) : UNKNOWN);
-      row.addProperty("NetIO", published ? netIo(traffic) : UNKNOWN);
-      listing.add(row);
-    }
-    return listing;
+  private static Listing<?> nodes(StatsResponse answer) {
+    return new Listing<NodeSample>(NODES, "ID")
+        .field("ID", NodeSample::getNodeId)
+        .field("Name", "NODE", NodeSample::getHostname)
+        .field("Tasks", NodeSample::getRunningTasks)
+        .field(
+            "CPUPerc",
+            "CPU %",
+            measured((used, has) -> cpu(used.getNanoCpus(), has.getNanoCpus() / NANOS_PER_CPU)))
+        .field(
+            "MemUsage",
+            "MEM USAGE / TOTAL",
+            measured((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
+        .field("MemPerc", "MEM %", measured((used, has) -> memory(used.getMemoryBytes(), has)))
+        .field(
+            "NetIO",
+            NET_IO,
+            measured(
+                (used, _) -> pair(used.getReceivedBytesPerSecond(), used.getSentBytesPerSecond())))
+        .field(
+            "BlockIO",
+            BLOCK_IO,
+            measured(
+                (used, _) -> pair(used.getReadBytesPerSecond(), used.getWrittenBytesPerSecond())))
+        .addAll(answer.getNodesList());
   }
 
-  private static double rate(JsonObject traffic) {
-    String text = Json.text(traffic, "ConnectionsPerSecond");
-    return text.isEmpty() ? 0 : Double.parseDouble(text);
+  /// A cell that needs a recent report of the node.
+  private static Function<NodeSample, String> measured(
+      BiFunction<NodeUsage, Resources, String> cell) {
+    return node -> node.hasUsage() ? cell.apply(node.getUsage(), node.getCapacity()) : UNKNOWN;
   }
 
-  private static void addMemory(JsonObject row, JsonElement sample, boolean known) {
-    long used = Json.number(sample, "Usage.MemoryBytes", 0);
-    long has = Json.number(sample, "Capacity.MemoryBytes", 0);
-    row.addProperty("MemUsage", known ? Human.bytes(used) + " / " + Human.bytes(has) : UNKNOWN);
-    row.addProperty("MemPerc", known && has > 0 ? decimal(100.0 * used / has) + "%" : UNKNOWN);
+  private static Listing<?> services(StatsResponse answer) {
+    return new Listing<ServiceSample>(SERVICES, "ID")
+        .field("ID", ServiceSample::getServiceId)
+        .field("Name", "SERVICE", ServiceSample::getName)
+        .field("Tasks", ServiceSample::getRunningTasks)
+        .field("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
+        .field("Memory", service -> Human.bytes(service.getMemoryBytes()))
+        .field("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
+        .field(
+            "ConnectionRate",
+            "CONNECTIONS PER SECOND",
+            ofMesh(traffic -> decimal(traffic.getConnectionsPerSecond())))
+        .field(
+            "NetIO",
+            NET_IO,
+            ofMesh(sum -> pair(sum.getReceivedBytesPerSecond(), sum.getSentBytesPerSecond())))
+        .addAll(answer.getServicesList());
   }
 
-  private static String cpu(double nanoCpus) {
-    return decimal(100 * nanoCpus / NANOS_PER_CPU) + "%";
+  /// A cell that needs a published port.
+  private static Function<ServiceSample, String> ofMesh(Function<ServiceTraffic, String> cell) {
+    return service -> service.hasTraffic() ? cell.apply(service.getTraffic()) : UNKNOWN;
   }
 
-  private static String blockIo(JsonElement sample) {
-    return Human.bytes(Json.number(sample, "Usage.ReadBytesPerSecond", 0))
-        + " / "
-        + Human.bytes(Json.number(sample, "Usage.WrittenBytesPerSecond", 0));
+  private static String memory(long used, Resources has) {
+    return has.getMemoryBytes() > 0 ? decimal(100.0 * used / has.getMemoryBytes()) + "%" : UNKNOWN;
   }
 
-  private static String netIo(JsonObject usage) {
-    return Human.bytes(Json.number(usage, "ReceivedBytesPerSecond", 0))
-        + " / "
-        + Human.bytes(Json.number(usage, "SentBytesPerSecond", 0));
+  private static String cpu(long nanoCpus, double cpus) {
+    return decimal(100 * (nanoCpus / Math.max(1, cpus)) / NANOS_PER_CPU) + "%";
+  }
+
+  private static String pair(long bytes, long otherBytes) {
+    return Human.bytes(bytes) + " / " + Human.bytes(otherBytes);
   }
 
   private static String decimal(double value) {

@@ -22,11 +22,10 @@ public final class TaskInspection {
             "Show everything about tasks, also about those that have ended and that history still"
                 + " has.")
         .flags(Inspection.FORMAT)
-        .arguments(1, Integer.MAX_VALUE)
         .examples(
             "skein task inspect 0znn1jhdq4zo",
             "skein task inspect --format '{{.Status.State}}: {{.Status.Err}}' 0znn1jhdq4zo")
         .readOnly()
-        .calls(Inspection.of("task", "/tasks", task -> ""));
+        .calls(Inspection.of("task", Inspection.below("/tasks"), task -> ""));
   }
 }

@@ -16,7 +16,6 @@ import dev.skein.cli.framework.Flag;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -25,7 +24,7 @@ public final class TaskListing {
   public static final List<Flag> FLAGS =
       List.of(
           Filters.FILTER,
-          Filters.FORMAT.byDefault("table"),
+          Filters.FORMAT,
           Flag.bool("no-resolve", "Print ids rather than names"),
           Filters.NO_TRUNC,
           Flag.bool("quiet", 'q', "Print only ids of tasks"));
@@ -60,26 +59,24 @@ public final class TaskListing {
       filters.replace("node", nodeIds(filters.getOrDefault("node", List.of())));
     }
     boolean idsOnly = arguments.is("quiet") && !arguments.has("format");
-    Map<String, String> services = new HashMap<>();
-    Map<String, String> nodes = new HashMap<>();
-    if (!idsOnly && !arguments.is("no-resolve")) {
-      names("/services", "Spec.Name", services);
-      names("/nodes", "Description.Hostname", nodes);
-    }
+    boolean resolves = !idsOnly && !arguments.is("no-resolve");
+    Listing<JsonElement> listing =
+        listing(
+            resolves ? client.names("/services", "Spec.Name") : Map.of(),
+            resolves ? client.names("/nodes", "Description.Hostname") : Map.of());
     // Keep only the rows: a service may have 100,000 tasks.
     List<Row> rows = new ArrayList<>();
     client.each(
         Query.of("/tasks").filters(filters).toString(),
-        task -> rows.add(row(task.getAsJsonObject(), services, nodes)));
+        task -> rows.add(Row.of(task, listing.row(task))));
     rows.sort(TaskListing::compare);
-    Listing listing = listing();
     String previous = "";
     for (Row row : rows) {
       if (row.name().equals(previous)) {
         row.fields().addProperty("Name", " \\_ " + row.name());
       }
       previous = row.name();
-      listing.add(row.fields());
+      listing.addRow(row.fields());
     }
     context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
   }
@@ -87,7 +84,12 @@ public final class TaskListing {
   /// A task's row in the listing.
   ///
   /// @param fields the listing's fields
-  private record Row(String name, Instant created, JsonObject fields) {}
+  private record Row(String name, Instant created, JsonObject fields) {
+    static Row of(JsonElement task, JsonObject fields) {
+      Instant created = Human.instant(Json.text(task, "CreatedAt"));
+      return new Row(Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields);
+    }
+  }
 
   private List<String> nodeIds(List<String> references) throws IOException {
     List<String> ids = new ArrayList<>();
@@ -98,18 +100,19 @@ public final class TaskListing {
     return ids;
   }
 
-  private void names(String target, String path, Map<String, String> names) throws IOException {
-    for (JsonElement object : client.list(target)) {
-      names.put(Json.text(object, "ID"), Json.text(object, path));
-    }
-  }
-
-  private static Listing listing() {
-    return new Listing(TABLE, "ID")
-        .fields("ID", "Name", "Image", "Node")
-        .field("DesiredState", "DESIRED STATE")
-        .field("CurrentState", "CURRENT STATE")
-        .fields("Error", "Ports");
+  private Listing<JsonElement> listing(Map<String, String> services, Map<String, String> nodes) {
+    return new Listing<JsonElement>(TABLE, "ID")
+        .field("ID", task -> Human.id(Json.text(task, "ID"), full))
+        .field("Name", task -> name(task, services))
+        .field("Image", task -> TaskCells.image(Json.object(task, "Spec"), full))
+        .field(
+            "Node",
+            task -> nodes.getOrDefault(Json.text(task, "NodeID"), Json.text(task, "NodeID")))
+        .field(
+            "DesiredState", "DESIRED STATE", task -> Human.capital(Json.text(task, "DesiredState")))
+        .field("CurrentState", "CURRENT STATE", this::currentState)
+        .field("Error", this::error)
+        .field("Ports", TaskListing::hostPorts);
   }
 
   // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.
@@ -118,7 +121,7 @@ public final class TaskListing {
     return byName != 0 ? byName : b.created().compareTo(a.created());
   }
 
-  private static String name(JsonObject task, Map<String, String> services) {
+  private static String name(JsonElement task, Map<String, String> services) {
     String service = Json.text(task, "ServiceID");
     String known = services.getOrDefault(service, service);
     long slot = Json.number(task, "Slot", 0);
@@ -127,25 +130,8 @@ public final class TaskListing {
     return place.isEmpty() ? known : known + "." + place;
   }
 
-  private Row row(JsonObject task, Map<String, String> services, Map<String, String> nodes) {
-    JsonObject row = new JsonObject();
-    String name = name(task, services);
-    String id = Json.text(task, "ID");
-    row.addProperty("ID", full ? id : Human.shortId(id));
-    row.addProperty("Name", name);
-    row.addProperty("Image", TaskCells.image(Json.object(task, "Spec"), full));
-    String node = Json.text(task, "NodeID");
-    row.addProperty("Node", nodes.getOrDefault(node, node));
-    row.addProperty("DesiredState", Human.capital(Json.text(task, "DesiredState")));
-    row.addProperty("CurrentState", currentState(task));
-    row.addProperty("Error", error(task));
-    row.addProperty("Ports", hostPorts(task));
-    Instant created = Human.instant(Json.text(task, "CreatedAt"));
-    return new Row(name, created == null ? Instant.EPOCH : created, row);
-  }
-
   /// The state with its age, or with how far the pull of the image is.
-  private String currentState(JsonObject task) {
+  private String currentState(JsonElement task) {
     String state = Human.capital(Json.text(task, "Status.State"));
     String message = Json.text(task, "Status.Message");
     if (state.equals("Preparing") && message.endsWith("%")) {
@@ -155,7 +141,7 @@ public final class TaskListing {
     return since == null ? state : state + " " + Human.ago(since, context.now());
   }
 
-  private String error(JsonObject task) {
+  private String error(JsonElement task) {
     String error = Json.text(task, "Status.Err");
     if (error.isEmpty()) {
       return "";
@@ -163,7 +149,7 @@ public final class TaskListing {
     return "\"" + (full ? error : Human.ellipsis(error, ERROR_WIDTH)) + "\"";
   }
 
-  private static String hostPorts(JsonObject task) {
+  private static String hostPorts(JsonElement task) {
     List<String> ports = new ArrayList<>();
     for (JsonElement port : Json.array(task, "Status.PortStatus.Ports")) {
       ports.add(TaskCells.port(port));

@@ -22,10 +22,8 @@ import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.StringJoiner;
 
 /// `skein volume …`
 public final class VolumeCommands {
@@ -56,7 +54,6 @@ public final class VolumeCommands {
             Flag.list("label", "list", "Label of the volume (KEY=VALUE)").reading(KeyValue::parse),
             Flag.list("opt", 'o', "list", "What to mount: type=, device= and o=, as for mount(8)")
                 .reading(KeyValue::parse))
-        .arguments(0, 1)
         .examples(
             "skein volume create data",
             "skein volume create -o type=nfs -o device=:/export -o o=addr=10.0.0.9 shared")
@@ -65,12 +62,8 @@ public final class VolumeCommands {
               JsonObject volume = new JsonObject();
               volume.addProperty("Name", String.join("", arguments.positional()));
               volume.addProperty("Driver", arguments.text("driver"));
-              for (KeyValue label : arguments.all("label", KeyValue.class)) {
-                Json.make(volume, "Labels").addProperty(label.key(), label.value());
-              }
-              for (KeyValue option : arguments.all("opt", KeyValue.class)) {
-                Json.make(volume, "DriverOpts").addProperty(option.key(), option.value());
-              }
+              arguments.copyPairs("label", volume, "Labels");
+              arguments.copyPairs("opt", volume, "DriverOpts");
               context.println(Json.text(client.post("/volumes/create", volume), "Name"));
               return ExitCode.SUCCESS;
             });
@@ -79,50 +72,33 @@ public final class VolumeCommands {
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS]", "List the volumes of this node. Filters: dangling, driver, label, name.")
-        .flags(
-            Filters.FILTER,
-            Filters.FORMAT.byDefault("table"),
-            Flag.bool("quiet", 'q', "Print only names"))
+        .flags(Filters.FILTER, Filters.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein volume ls", "skein volume ls --filter dangling=true -q")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              Listing listing =
-                  new Listing("{{.Driver}}\t{{.Name}}", "Name")
-                      .fields("Driver")
-                      .field("Name", "VOLUME NAME")
-                      .fields("Scope", "Mountpoint", "Labels");
-              JsonObject found =
-                  client.object(Query.of("/volumes").filters(Filters.of(arguments)).toString());
-              Json.array(found, "Volumes").forEach(volume -> listing.add(row(volume)));
-              Json.array(found, "Warnings")
-                  .forEach(warning -> context.printError(warning.getAsString()));
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
-            });
+        .calls(VolumeCommands::list);
   }
 
-  private static JsonObject row(JsonElement volume) {
-    JsonObject row = new JsonObject();
-    for (String field : List.of("Driver", "Name", "Scope", "Mountpoint")) {
-      row.addProperty(field, Json.text(volume, field));
-    }
-    StringJoiner labels = new StringJoiner(",");
-    Json.object(volume, "Labels")
-        .asMap()
-        .forEach((key, value) -> labels.add(key + "=" + value.getAsString()));
-    row.addProperty("Labels", labels.toString());
-    return row;
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    JsonObject found = client.object(Filters.target("/volumes", arguments));
+    Json.texts(found, "Warnings").forEach(context::printError);
+    Listing<JsonElement> listing =
+        new Listing<JsonElement>("{{.Driver}}\t{{.Name}}", "Name")
+            .field("Driver", volume -> Json.text(volume, "Driver"))
+            .field("Name", "VOLUME NAME", volume -> Json.text(volume, "Name"))
+            .field("Scope", volume -> Json.text(volume, "Scope"))
+            .field("Mountpoint", volume -> Json.text(volume, "Mountpoint"))
+            .field("Labels", volume -> String.join(",", Json.pairs(volume, "Labels")));
+    return Filters.print(context, arguments, listing.addAll(Json.array(found, "Volumes")));
   }
 
   private static Leaf inspect() {
     return Leaf.of("[OPTIONS] VOLUME [VOLUME...]", "Show everything about volumes, as JSON.")
         .flags(Inspection.FORMAT, Inspection.PRETTY)
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
         .readOnly()
-        .calls(Inspection.of("volume", "/volumes", VolumeCommands::pretty));
+        .calls(Inspection.of("volume", Inspection.below("/volumes"), VolumeCommands::pretty));
   }
 
   private static String pretty(JsonObject volume) {
@@ -131,8 +107,8 @@ public final class VolumeCommands {
       sheet.line(field, Json.text(volume, field));
     }
     sheet.line("Created at", Json.text(volume, "CreatedAt"));
-    sheet.map("Labels", Json.object(volume, "Labels"));
-    sheet.map("Options", Json.object(volume, "Options"));
+    sheet.map("Labels", volume, "Labels");
+    sheet.map("Options", volume, "Options");
     return sheet.toString();
   }
 
@@ -141,22 +117,9 @@ public final class VolumeCommands {
             "[OPTIONS] VOLUME [VOLUME...]",
             "Remove volumes with their data, unless a container has them.")
         .flags(Flag.bool("force", 'f', "Do not fail for a volume that does not exist"))
-        .arguments(1, Integer.MAX_VALUE)
         .naming(Naming.VOLUMES)
         .examples("skein volume rm data")
-        .does(
-            (context, arguments) -> {
-              String force = Boolean.toString(arguments.is("force"));
-              try (EngineClient client = context.client(REMOVAL_SECONDS)) {
-                return ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> {
-                      client.delete(Query.of("/volumes", name).with("force", force).toString());
-                      context.println(name);
-                    });
-              }
-            });
+        .calls(REMOVAL_SECONDS, ForEachArgument.removing("/volumes"));
   }
 
   private static Leaf prune() {
@@ -167,11 +130,12 @@ public final class VolumeCommands {
             Filters.FILTER.named(
                 "filter", "Only volumes with label=KEY[=VALUE] or label!=KEY[=VALUE]"))
         .examples("skein volume prune", "skein volume prune --all --filter label=tier=test")
-        .does(VolumeCommands::removeUnused);
+        .calls(REMOVAL_SECONDS, VolumeCommands::removeUnused);
   }
 
-  private static int removeUnused(CommandContext context, Arguments arguments) throws IOException {
-    Map<String, List<String>> filters = new HashMap<>(Filters.of(arguments));
+  private static int removeUnused(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    Map<String, List<String>> filters = Filters.of(arguments);
     if (arguments.is("all")) {
       filters.put("all", List.of("true"));
     }
@@ -182,17 +146,14 @@ public final class VolumeCommands {
         "This removes " + which + " volumes that no container has, with their data.")) {
       return ExitCode.SUCCESS;
     }
-    try (EngineClient client = context.client(REMOVAL_SECONDS)) {
-      JsonElement pruned =
-          client.post(Query.of("/volumes/prune").filters(filters).toString(), null);
-      if (!Json.array(pruned, "VolumesDeleted").isEmpty()) {
-        context.println("Deleted Volumes:");
-        Json.array(pruned, "VolumesDeleted").forEach(name -> context.println(name.getAsString()));
-        context.out().println();
-      }
-      context.println(
-          "Total reclaimed space: " + Human.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
+    JsonElement pruned = client.post(Query.of("/volumes/prune").filters(filters).toString(), null);
+    if (!Json.array(pruned, "VolumesDeleted").isEmpty()) {
+      context.println("Deleted Volumes:");
+      Json.texts(pruned, "VolumesDeleted").forEach(context::println);
+      context.out().println();
     }
+    context.println(
+        "Total reclaimed space: " + Human.bytes(Json.number(pruned, "SpaceReclaimed", 0)));
     return ExitCode.SUCCESS;
   }
 }

@@ -6,7 +6,9 @@ import com.google.protobuf.Message;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
+import io.grpc.ConnectivityState;
 import io.grpc.Context;
+import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -72,6 +74,12 @@ public final class LeaderChannel extends Channel {
 
   /// Must be called whenever the leader changes.
   public void leaderChanged() {
+    // If the new leader was away, gRPC would fail calls to it until a back-off of up to two minutes
+    // has passed. An idle channel connects with the next call.
+    if (leaderNow() instanceof ManagedChannel leader
+        && leader.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+      leader.enterIdle();
+    }
     route.changed();
     movable.forEach(Call::move);
     if (!movable.isEmpty()) {
@@ -80,6 +88,15 @@ public final class LeaderChannel extends Channel {
       } catch (RejectedExecutionException closing) {
         // The calls end with their connections.
       }
+    }
+  }
+
+  /// Null while no leader is known, and once this manager is being stopped.
+  private @Nullable Channel leaderNow() {
+    try {
+      return route.now();
+    } catch (IllegalStateException closing) {
+      return null;
     }
   }
 
@@ -255,12 +272,7 @@ public final class LeaderChannel extends Channel {
 
     /// Cancels the attempt if another manager is known to lead now.
     private synchronized void move() {
-      Channel leader;
-      try {
-        leader = route.now();
-      } catch (IllegalStateException closing) {
-        return;
-      }
+      var leader = leaderNow();
       var gone = leader != null && !leader.equals(asked);
       if (gone && attempt != null && !answered && !moving) {
         moving = true;

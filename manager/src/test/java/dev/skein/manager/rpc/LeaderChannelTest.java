@@ -54,8 +54,7 @@ final class LeaderChannelTest {
     final Server server;
     final ManagedChannel channel;
 
-    Manager(ExecutorService threads) throws IOException {
-      var name = InProcessServerBuilder.generateName();
+    Manager(ExecutorService threads, String name) throws IOException {
       server =
           InProcessServerBuilder.forName(name).executor(threads).addService(this).build().start();
       channel = InProcessChannelBuilder.forName(name).executor(threads).build();
@@ -78,7 +77,11 @@ final class LeaderChannelTest {
   }
 
   private Manager manager() throws IOException {
-    var manager = new Manager(threads);
+    return manager(InProcessServerBuilder.generateName());
+  }
+
+  private Manager manager(String name) throws IOException {
+    var manager = new Manager(threads, name);
     managers.add(manager);
     return manager;
   }
@@ -161,6 +164,28 @@ final class LeaderChannelTest {
     leader.leaderChanged();
     lead(slow);
     assertThat(answer(asked, response(7), read::get)).isEqualTo(response(7));
+  }
+
+  @Test
+  void aChangeReachesANewLeaderThatWasAwayWithoutABackOff() throws Exception {
+    var name = InProcessServerBuilder.generateName();
+    var channel = InProcessChannelBuilder.forName(name).executor(threads).build();
+    try {
+      var direct = ControlGrpc.newBlockingStub(channel);
+      assertThatThrownBy(() -> direct.get(GetRequest.getDefaultInstance()))
+          .hasMessageStartingWith("UNAVAILABLE");
+      var back = manager(name);
+
+      leading = channel;
+      leader.leaderChanged();
+
+      var change =
+          threads.submit(() -> patientClient().removeNode(RemoveNodeRequest.getDefaultInstance()));
+      var done = RemoveNodeResponse.getDefaultInstance();
+      assertThat(answer(next(back.removals), done, change::get)).isEqualTo(done);
+    } finally {
+      channel.shutdownNow().awaitTermination(60, TimeUnit.SECONDS);
+    }
   }
 
   @Test

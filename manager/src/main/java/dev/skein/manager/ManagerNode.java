@@ -179,7 +179,7 @@ public final class ManagerNode implements AutoCloseable {
                 store, raft::isLeader, leader, config.clock(), config.random()),
             upgrades,
             upgrades.forNodes(),
-            new MembershipService(store, raft, roster, keyring, raft::isLeader, leader),
+            new MembershipService(store, raft, roster, keyring, leader),
             dispatcher,
             execs,
             execs.relay(),

@@ -25,7 +25,6 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
-import java.util.function.BooleanSupplier;
 
 /// Adds managers to the Raft group and removes them. Runs on every manager; followers forward
 /// requests to the leader.
@@ -35,21 +34,14 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
   private final RaftNode raft;
   private final ManagerRoster roster;
   private final Keyring keyring;
-  private final BooleanSupplier leads;
   private final Channel leader;
 
   public MembershipService(
-      ClusterStore store,
-      RaftNode raft,
-      ManagerRoster roster,
-      Keyring keyring,
-      BooleanSupplier leads,
-      Channel leader) {
+      ClusterStore store, RaftNode raft, ManagerRoster roster, Keyring keyring, Channel leader) {
     this.store = store;
     this.raft = raft;
     this.roster = roster;
     this.keyring = keyring;
-    this.leads = leads;
     this.leader = leader;
   }
 
@@ -59,7 +51,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
     Answer.to(
         observer,
         () -> {
-          if (!leads.getAsBoolean()) {
+          if (!raft.isLeader()) {
             return atLeader(caller).joinRaft(request);
           }
           var state = Answer.await(store.read());
@@ -91,7 +83,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
     Answer.to(
         observer,
         () -> {
-          if (!leads.getAsBoolean()) {
+          if (!raft.isLeader()) {
             return atLeader(caller).leaveRaft(request);
           }
           Answer.await(roster.dismiss(caller.nodeId()));

@@ -19,19 +19,12 @@ final class RaftAddress {
   /// The member `id` at `address` (`host:port`, an IPv6 host in brackets).
   static RaftMember member(String id, String address) throws StatusException {
     try {
-      var colon = address.lastIndexOf(':');
-      if (colon < 0) {
-        throw new IllegalArgumentException("no port");
-      }
-      var host = address.substring(0, colon);
-      if (host.startsWith("[") && host.endsWith("]")) {
-        host = host.substring(1, host.length() - 1);
-      }
+      var member = RaftMember.parse(id, address);
       var intake = new Intake();
-      if (!intake.line("host", host, Intake.HOSTNAME_CHARS).equals(host)) {
+      if (!intake.line("host", member.host(), Intake.HOSTNAME_CHARS).equals(member.host())) {
         throw new IllegalArgumentException(intake.remarks());
       }
-      return new RaftMember(id, host, Integer.parseInt(address.substring(colon + 1)));
+      return member;
     } catch (IllegalArgumentException e) {
       var intake = new Intake();
       throw Status.INVALID_ARGUMENT

@@ -4,10 +4,9 @@ import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
 import dev.skein.state.Resync;
-import dev.skein.state.Watch;
 import dev.skein.state.WatchEvent;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,7 +20,7 @@ public final class RoleFollower implements LeaderDuty {
 
   private final ClusterStore store;
   private final ManagerRoster roster;
-  private @Nullable Work work;
+  private @Nullable Thread thread;
 
   public RoleFollower(ClusterStore store, ManagerRoster roster) {
     this.store = store;
@@ -30,75 +29,54 @@ public final class RoleFollower implements LeaderDuty {
 
   @Override
   public void begin() {
-    work = new Work();
-    work.thread.start();
+    thread = Thread.ofVirtual().name("role-follower").start(this::run);
   }
 
   @Override
   public void end() {
-    if (work != null) {
-      work.stop.countDown();
-      work.thread.interrupt();
-      work = null;
+    if (thread != null) {
+      thread.interrupt();
+      thread = null;
     }
   }
 
-  private final class Work implements Runnable {
-
-    private final CountDownLatch stop = new CountDownLatch(1);
-    private final Thread thread = Thread.ofVirtual().name("role-follower").unstarted(this);
-
-    @Override
-    public void run() {
-      try (var watch = store.watch()) {
-        while (!stop.await(0, TimeUnit.MILLISECONDS)) {
-          if (settle()) {
-            awaitNodes(watch);
-          } else {
-            stop.await(AGAIN_MS, TimeUnit.MILLISECONDS);
+  private void run() {
+    try (var watch = store.watch()) {
+      while (!Thread.currentThread().isInterrupted()) {
+        if (step()) {
+          while (!concernsNodes(watch.take())) {
+            // Another kind of object changed.
           }
         }
-      } catch (IllegalStateException watchClosed) {
-        LOG.debug("the roles are no longer followed: {}", watchClosed.getMessage());
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
       }
+    } catch (IllegalStateException watchClosed) {
+      LOG.debug("the roles are no longer followed: {}", watchClosed.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
+  }
 
-    /// @return whether nothing is left to do
-    private boolean settle() {
-      try {
-        while (!roster.follow()) {
-          if (stop.getCount() == 0) {
-            return true;
-          }
-        }
-        return true;
-      } catch (RuntimeException e) {
-        LOG.warn("a manager's role cannot be changed yet: {}", rootMessage(e));
-        return false;
-      }
-    }
-
-    private static String rootMessage(Throwable failure) {
-      var cause = failure;
+  /// Makes one pending removal, and pauses after a failure.
+  ///
+  /// @return whether there was nothing to do
+  private boolean step() {
+    try {
+      return roster.follow();
+    } catch (RuntimeException e) {
+      Throwable cause = e;
       while (cause.getCause() != null) {
         cause = cause.getCause();
       }
-      return String.valueOf(cause.getMessage());
+      LOG.warn("a manager's role cannot be changed yet: {}", cause.getMessage());
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(AGAIN_MS));
+      return false;
     }
+  }
 
-    private void awaitNodes(Watch watch) throws InterruptedException {
-      while (!concernsNodes(watch.take())) {
-        // Another kind of object changed.
-      }
-    }
-
-    private boolean concernsNodes(WatchEvent event) {
-      return switch (event) {
-        case Resync ignored -> true;
-        case Commit commit -> commit.before().nodes() != commit.after().nodes();
-      };
-    }
+  private static boolean concernsNodes(WatchEvent event) {
+    return switch (event) {
+      case Resync ignored -> true;
+      case Commit commit -> commit.before().nodes() != commit.after().nodes();
+    };
   }
 }

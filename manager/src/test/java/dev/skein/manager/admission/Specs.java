@@ -98,11 +98,7 @@ public final class Specs {
   /// How the leader sees the manager `id`.
   public static PeerStatus peer(String id, boolean leader, boolean reachable) {
     return new PeerStatus(
-        new RaftMember("raft-" + id, "127.0.0.1", 2378),
-        leader,
-        reachable ? 0L : 60_000L,
-        null,
-        null);
+        new RaftMember("raft-" + id, "127.0.0.1", 2378), leader, reachable ? 0L : 60_000L, null);
   }
 
   public static Task task(String id, String serviceId, int slot, String nodeId, TaskState state) {

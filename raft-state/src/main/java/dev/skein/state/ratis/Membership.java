@@ -49,31 +49,24 @@ final class Membership {
     RoleInfoProto role = division.getInfo().getRoleInfoProto();
     Map<String, Long> silence = new HashMap<>();
     Map<String, Long> match = new HashMap<>();
-    Map<String, Long> next = new HashMap<>();
     String self = division.getId().toString();
     silence.put(self, 0L);
     if (role.hasLeaderInfo()) {
       List<ServerRpcProto> followers = role.getLeaderInfo().getFollowerInfoList();
       long[] matches = division.getInfo().getFollowerMatchIndices();
-      long[] nexts = division.getInfo().getFollowerNextIndices();
       for (int i = 0; i < followers.size(); i++) {
         String id = followers.get(i).getId().getId().toStringUtf8();
         if (isKnown(followers.get(i).getLastRpcElapsedTimeMs(), role)) {
           silence.put(id, followers.get(i).getLastRpcElapsedTimeMs());
         }
         // These were read separately: if the members changed in between, leave the indexes out.
-        if (matches != null
-            && nexts != null
-            && matches.length == followers.size()
-            && nexts.length == followers.size()) {
+        if (matches != null && matches.length == followers.size()) {
           match.put(id, matches[i]);
-          next.put(id, nexts[i]);
         }
       }
       LogEnds log = LogEnds.of(division);
       if (log != null) {
         match.put(self, log.stored());
-        next.put(self, log.next());
       }
     } else if (role.hasFollowerInfo()) {
       FollowerInfoProto follower = role.getFollowerInfo();
@@ -92,8 +85,7 @@ final class Membership {
               member,
               leader != null && id.equals(leader.toString()),
               silence.get(id),
-              match.get(id),
-              next.get(id)));
+              match.get(id)));
     }
     return peers;
   }

@@ -10,13 +10,8 @@ import org.jspecify.annotations.Nullable;
 ///     leader knows it for members that have answered it, and for all once it has led for
 ///     [RaftLimits#REACHABLE_WITHIN]; a follower only for the leader
 /// @param matchIndex last entry known to be stored there, `null` unless this node leads
-/// @param nextIndex next entry to send there, `null` unless this node leads
 public record PeerStatus(
-    RaftMember member,
-    boolean leader,
-    @Nullable Long silentMillis,
-    @Nullable Long matchIndex,
-    @Nullable Long nextIndex) {
+    RaftMember member, boolean leader, @Nullable Long silentMillis, @Nullable Long matchIndex) {
   /// Whether it answered recently; `null` if unknown.
   public @Nullable Boolean reachable() {
     return silentMillis == null ? null : silentMillis <= RaftLimits.REACHABLE_WITHIN.toMillis();

@@ -32,7 +32,9 @@ public record RaftMember(String id, String host, int port) {
   }
 
   /// The member at a `host:port` address.
-  static RaftMember parse(String id, String address) {
+  ///
+  /// @throws IllegalArgumentException if the id or the address is malformed
+  public static RaftMember parse(String id, String address) {
     int colon = address.lastIndexOf(':');
     if (colon < 0) {
       throw new IllegalArgumentException("member " + id + " has address '" + address + "'");

@@ -4,9 +4,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
-import java.util.Map;
 import javax.crypto.Cipher;
-import javax.crypto.SecretKey;
 
 /// Seals a stream of any length in chunks of 64 KiB.
 ///
@@ -24,7 +22,6 @@ public final class SealedOutputStream extends OutputStream {
   ///
   /// @param out target, closed with this stream
   public SealedOutputStream(OutputStream out, Sealer sealer, Sealer.Kind kind) throws IOException {
-    Map.Entry<Integer, SecretKey> active = sealer.keyring().active();
     byte[] salt = new byte[StreamCipher.SALT_BYTES];
     sealer.random().nextBytes(salt);
     byte[] header =
@@ -32,11 +29,11 @@ public final class SealedOutputStream extends OutputStream {
             .put(StreamCipher.MAGIC)
             .put(Sealer.VERSION)
             .put(kind.code)
-            .putInt(active.getKey())
+            .putInt(sealer.keyring().activeId())
             .put(salt)
             .array();
     this.out = out;
-    this.cipher = new StreamCipher(active.getValue(), header);
+    this.cipher = new StreamCipher(sealer.keyring().activeKey(), header);
     out.write(header);
   }
 

@@ -2,9 +2,9 @@ package dev.skein.state.seal;
 
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
+import java.security.Provider;
 import java.security.SecureRandom;
 import java.util.Arrays;
-import java.util.Map;
 import javax.crypto.AEADBadTagException;
 import javax.crypto.Cipher;
 import javax.crypto.SecretKey;
@@ -46,10 +46,12 @@ public final class Sealer {
   /// Bytes that sealing adds to a record.
   public static final int OVERHEAD_BYTES = HEADER_BYTES + TAG_BYTES;
 
+  /// [BoringSsl] or else Java. Both write and read the same bytes.
+  private static final Provider PROVIDER = BoringSsl.orJavas("SunJCE");
+
   private final Keyring keyring;
   private final SecureRandom random;
 
-  /// @param keyring read at every call, so a rotation takes effect at once
   /// @param random source of nonces
   public Sealer(Keyring keyring, SecureRandom random) {
     this.keyring = keyring;
@@ -58,13 +60,12 @@ public final class Sealer {
 
   /// Seals a record under the active data key.
   public byte[] seal(Kind kind, byte[] plain) {
-    Map.Entry<Integer, SecretKey> active = keyring.active();
     byte[] nonce = new byte[NONCE_BYTES];
     random.nextBytes(nonce);
     byte[] sealed = new byte[OVERHEAD_BYTES + plain.length];
-    ByteBuffer.wrap(sealed).put(VERSION).put(kind.code).putInt(active.getKey()).put(nonce);
+    ByteBuffer.wrap(sealed).put(VERSION).put(kind.code).putInt(keyring.activeId()).put(nonce);
     try {
-      Cipher cipher = cipher(Cipher.ENCRYPT_MODE, active.getValue(), nonce);
+      Cipher cipher = cipher(Cipher.ENCRYPT_MODE, keyring.activeKey(), nonce);
       cipher.updateAAD(sealed, 0, AAD_BYTES);
       cipher.doFinal(plain, 0, plain.length, sealed, HEADER_BYTES);
       return sealed;
@@ -126,7 +127,7 @@ public final class Sealer {
   }
 
   static Cipher cipher(int mode, SecretKey key, byte[] nonce) throws GeneralSecurityException {
-    Cipher cipher = Ciphers.aesGcm();
+    Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding", PROVIDER);
     cipher.init(mode, key, new GCMParameterSpec(TAG_BYTES * 8, nonce));
     return cipher;
   }

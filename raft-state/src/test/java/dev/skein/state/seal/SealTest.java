@@ -57,7 +57,7 @@ final class SealTest {
   void bothImplementationsWriteTheSame() throws Exception {
     byte[] nonce = new byte[Sealer.NONCE_BYTES];
     random.nextBytes(nonce);
-    SecretKey key = keyring.active().getValue();
+    SecretKey key = keyring.activeKey();
     GCMParameterSpec parameters = new GCMParameterSpec(8 * Sealer.TAG_BYTES, nonce);
     for (int size : new int[] {0, 1, 1023, CHUNK}) {
       byte[] plain = new byte[size];
@@ -76,16 +76,18 @@ final class SealTest {
     byte[] old = sealer.seal(Sealer.Kind.LOG_ENTRY, plain);
     byte[] key = new byte[Keyring.KEY_BYTES];
     random.nextBytes(key);
-    keyring.add(2, key);
-    keyring.activate(2);
-    byte[] fresh = sealer.seal(Sealer.Kind.LOG_ENTRY, plain);
-    assertThat(sealer.open(Sealer.Kind.LOG_ENTRY, old)).isEqualTo(plain);
-    keyring.drop(1);
-    assertThat(sealer.open(Sealer.Kind.LOG_ENTRY, fresh)).isEqualTo(plain);
-    assertThatThrownBy(() -> sealer.open(Sealer.Kind.LOG_ENTRY, old))
+    var keys = keyring.export();
+    keys.put(2, key);
+    Sealer both = new Sealer(Keyring.of(2, keys), random);
+    byte[] fresh = both.seal(Sealer.Kind.LOG_ENTRY, plain);
+    assertThat(both.open(Sealer.Kind.LOG_ENTRY, old)).isEqualTo(plain);
+    keys.remove(1);
+    Sealer newer = new Sealer(Keyring.of(2, keys), random);
+    assertThat(newer.open(Sealer.Kind.LOG_ENTRY, fresh)).isEqualTo(plain);
+    assertThatThrownBy(() -> newer.open(Sealer.Kind.LOG_ENTRY, old))
         .isInstanceOf(SealException.class)
         .hasMessageContaining("data key 1");
-    assertThatThrownBy(() -> keyring.drop(2)).isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> Keyring.of(1, keys)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @ParameterizedTest

@@ -1,5 +1,6 @@
 package dev.skein.state;
 
+import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
@@ -45,8 +46,12 @@ public class Kind<M extends Message> {
   }
 
   private FieldDescriptor field(String name) {
+    return field(none.getDescriptorForType(), name);
+  }
+
+  static FieldDescriptor field(Descriptor message, String name) {
     return Objects.requireNonNull(
-        none.getDescriptorForType().findFieldByName(name), () -> this + " without " + name);
+        message.findFieldByName(name), () -> message.getName() + " without " + name);
   }
 
   // ---- Fields of an object
@@ -84,6 +89,11 @@ public class Kind<M extends Message> {
     return number;
   }
 
+  /// The default instance of the kind's message.
+  public final M none() {
+    return none;
+  }
+
   /// Unwraps an [Object] of this kind.
   @SuppressWarnings("unchecked") // The member is of this kind's message.
   public M in(Object object) {
@@ -102,7 +112,8 @@ public class Kind<M extends Message> {
 
   // ---- Applying changes
 
-  final int limit() {
+  /// Most objects of the kind in a cluster.
+  public final int limit() {
     return limit;
   }
 

@@ -10,15 +10,19 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// All kinds of objects. Log, snapshot, watches, lists and events handle them generically.
+/// All kinds of objects: the members of [Object]. Log, snapshot, watches, lists and events handle
+/// them generically. A member without a constant here is a [NamedKind] with the limit
+/// [Limits#OBJECTS].
 public final class Kinds {
   public static final Kind<Cluster> CLUSTER = new ClusterKind();
   public static final Kind<Node> NODE = new Kind<>(Node.getDefaultInstance(), Limits.NODES);
-  public static final Kind<Network> NETWORK = new NetworkKind();
+  public static final Kind<Network> NETWORK =
+      new NamedKind<>(Network.getDefaultInstance(), Limits.NETWORKS);
   public static final Kind<Service> SERVICE = new ServiceKind();
   public static final Kind<Task> TASK = new TaskKind();
 
@@ -27,13 +31,31 @@ public final class Kinds {
 
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
-      List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, SERVICE, TASK);
+      withTheOthers(List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, SERVICE, TASK));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =
       ALL.stream().sorted(Comparator.comparingInt(Kind::number)).toList();
 
   private Kinds() {}
+
+  private static List<Kind<?>> withTheOthers(List<Kind<?>> listed) {
+    var all = new ArrayList<>(listed);
+    for (var member : Object.getDescriptor().getFields()) {
+      if (listed.stream().noneMatch(kind -> kind.number() == member.getNumber())) {
+        all.add(
+            new NamedKind<>(
+                (Message) Object.getDefaultInstance().getField(member), Limits.OBJECTS));
+      }
+    }
+    return List.copyOf(all);
+  }
+
+  /// The kind that has this message to itself, by its default instance.
+  @SuppressWarnings("unchecked") // The member is of this message.
+  public static <M extends Message> Kind<M> ofMessage(M none) {
+    return (Kind<M>) NUMBERED.get(member(none).getNumber() - 1);
+  }
 
   /// The kind with this number in [dev.skein.proto.v1.ObjectKind], or null.
   public static @Nullable Kind<?> of(int number) {

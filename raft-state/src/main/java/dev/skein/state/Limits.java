@@ -27,6 +27,9 @@ public final class Limits {
   /// Configs of a cluster, and likewise its secrets.
   public static final int CONFIGS = 10_000;
 
+  /// Objects of any other kind.
+  public static final int OBJECTS = 4_096;
+
   /// Commits queued per watch before it must resync.
   public static final int WATCH_QUEUE = 4_096;
 

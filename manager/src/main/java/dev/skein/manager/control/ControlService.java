@@ -1,6 +1,5 @@
 package dev.skein.manager.control;
 
-import com.google.protobuf.Message;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
@@ -15,7 +14,6 @@ import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateObjectResponse;
@@ -33,7 +31,6 @@ import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
-import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.RearrangeRequest;
 import dev.skein.proto.v1.RearrangeResponse;
 import dev.skein.proto.v1.RemoveNodeRequest;
@@ -52,11 +49,8 @@ import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateObjectResponse;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateServiceResponse;
-import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
-import dev.skein.state.Kind;
-import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import io.grpc.Context;
 import io.grpc.MethodDescriptor;
@@ -151,43 +145,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void get(GetRequest request, StreamObserver<GetResponse> observer) {
-    Answer.to(observer, () -> found(Answer.await(store.read()), request));
-  }
-
-  private GetResponse found(ClusterState state, GetRequest request) throws Rejection {
-    var view = new ObjectView(state);
-    var object = Object.newBuilder();
-    var response = GetResponse.newBuilder();
-    switch (request.getKind()) {
-      case OBJECT_KIND_NODE ->
-          object.setNode(ObjectView.node(Lookup.node(state, request.getRef()), peers.get()));
-      case OBJECT_KIND_SERVICE ->
-          object.setService(ObjectView.service(Lookup.service(state, request.getRef())));
-      case OBJECT_KIND_TASK -> {
-        var task = Lookup.task(state, request.getRef());
-        object.setTask(view.task(task));
-        response.setTaskDetail(view.detail(task));
-      }
-      case OBJECT_KIND_NETWORK -> {
-        var network = Lookup.network(state, request.getRef());
-        object.setNetwork(network);
-        response.setNetworkDetail(NetworkMembers.detail(state, network.getId()));
-      }
-      case OBJECT_KIND_CLUSTER -> object.setCluster(ObjectView.cluster(Lookup.cluster(state)));
-      default -> {
-        var kind = Kinds.of(request.getKindValue());
-        if (kind == null) {
-          throw Rejection.invalid("cannot get an object of kind %d", request.getKindValue());
-        }
-        object.mergeFrom(wrapped(state, kind, request.getRef()));
-      }
-    }
-    return response.setObject(object).setIndex(state.index()).build();
-  }
-
-  private static <M extends Message> Object wrapped(ClusterState state, Kind<M> kind, String ref)
-      throws Rejection {
-    return ObjectView.redacted(kind.wrap(Lookup.object(state, kind, ref)));
+    Answer.to(observer, () -> new ObjectView(Answer.await(store.read()), peers).get(request));
   }
 
   @Override

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.Collection;
+import java.util.List;
 
 /// Reports the cluster's objects as users see them. Pure.
 public final class ClusterMetrics {
@@ -48,7 +49,7 @@ public final class ClusterMetrics {
         "skein_upgrade_stopped",
         "Whether the last upgrade stopped before its end.",
         cluster != null && cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED);
-    var view = new ObjectView(state);
+    var view = new ObjectView(state, List::of);
     for (var service : state.services().values()) {
       if (!service.getPendingDelete()) {
         String[] labels = {"service", service.getSpec().getName()};

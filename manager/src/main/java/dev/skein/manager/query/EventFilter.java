@@ -4,33 +4,25 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
+import dev.skein.state.Kinds;
 import java.time.Instant;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Selects the events that a request asks for.
 public final class EventFilter {
   /// Filters that don't name an object.
   private static final Set<String> GENERAL = Set.of("type", "event", "scope", "label");
 
-  /// Includes Docker's kinds that have no events here: their filters match nothing.
+  /// Docker's kinds that have no events here: their filters match nothing.
+  private static final Set<String> ONLY_DOCKER =
+      Set.of("container", "image", "volume", "plugin", "daemon");
+
   private static final Set<String> KNOWN =
-      Set.of(
-          "type",
-          "event",
-          "scope",
-          "label",
-          "node",
-          "service",
-          "task",
-          "cluster",
-          "container",
-          "image",
-          "network",
-          "volume",
-          "secret",
-          "config",
-          "plugin",
-          "daemon");
+      Stream.of(GENERAL, ONLY_DOCKER, Kinds.ALL)
+          .flatMap(names -> names.stream().map(String::valueOf))
+          .collect(Collectors.toUnmodifiableSet());
 
   private final Filters filters;
   private final Instant since;

@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -50,27 +49,25 @@ final class Events {
     return events;
   }
 
-  private static Event.@Nullable Builder event(Commit commit, ObjectChange<?> change) {
-    if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
-      return task(commit, before, after);
+  private static <M extends Message> Event.@Nullable Builder event(
+      Commit commit, ObjectChange<M> change) {
+    return KindView.of(change.kind()).announcer().event(commit, change);
+  }
+
+  /// A network's only change is the request to remove it, and users see it as removed then.
+  static Event.@Nullable Builder network(Commit commit, ObjectChange<Network> change) {
+    var before = change.before();
+    if (before == null) {
+      return named(commit, change);
     }
-    if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)) {
-      return service(before, after);
-    }
-    if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)) {
-      return node(before, after);
-    }
-    if (change.of(Kinds.NETWORK) instanceof ObjectChange<Network>(_, var before, _)
-        && before != null) {
-      // A network's only change is the request to remove it, and users see it as removed then.
-      return before.getPendingDelete()
-          ? null
-          : named(new ObjectChange<>(Kinds.NETWORK, before, null));
-    }
-    // Users see a new version as its creation; former versions have no name any more.
-    return change.object() instanceof Config config && config.getSuperseded()
+    return before.getPendingDelete()
         ? null
-        : named(change);
+        : named(commit, new ObjectChange<>(Kinds.NETWORK, before, null));
+  }
+
+  /// Users see a new version as its creation; former versions have no name any more.
+  static Event.@Nullable Builder config(Commit commit, ObjectChange<Config> change) {
+    return change.object().getSuperseded() ? null : named(commit, change);
   }
 
   private static <M extends Message> Timestamp time(ObjectChange<M> change, Instant now) {
@@ -78,10 +75,12 @@ final class Events {
     return after == null ? Times.timestamp(now) : change.kind().updatedAt(after);
   }
 
-  private static Event.Builder node(@Nullable Node before, @Nullable Node after) {
+  static Event.Builder node(Commit commit, ObjectChange<Node> change) {
+    var before = change.before();
+    var after = change.after();
     var event = event("node", before, after);
-    labels(event, either(before, after).getSpec().getLabelsMap());
-    event.putAttributes("name", Lookup.name(either(before, after)));
+    labels(event, change.object().getSpec().getLabelsMap());
+    event.putAttributes("name", Lookup.name(change.object()));
     if (before != null && after != null) {
       var diff = new Diff<>(event, before, after);
       diff.add("state", node -> word(node.getStatus().getState(), "NODE_STATE_"));
@@ -94,15 +93,16 @@ final class Events {
 
   /// Users see a service as removed once its removal is requested. Until it is gone, only its tasks
   /// have events.
-  private static Event.@Nullable Builder service(
-      @Nullable Service before, @Nullable Service after) {
+  static Event.@Nullable Builder service(Commit commit, ObjectChange<Service> change) {
+    var before = change.before();
+    var after = change.after();
     if (before != null && before.getPendingDelete()) {
       return null;
     }
     var removed = after == null || after.getPendingDelete();
     var event = event("service", before, removed ? null : after);
-    labels(event, either(before, after).getSpec().getLabelsMap());
-    event.putAttributes("name", either(before, after).getSpec().getName());
+    labels(event, change.object().getSpec().getLabelsMap());
+    event.putAttributes("name", change.object().getSpec().getName());
     if (before != null && after != null && !removed) {
       var diff = new Diff<>(event, before, after);
       if (Defaults.isReplicated(after.getSpec())) {
@@ -141,9 +141,10 @@ final class Events {
   }
 
   /// Null if neither the actual nor the desired state changed.
-  private static Event.@Nullable Builder task(
-      Commit commit, @Nullable Task before, @Nullable Task after) {
-    var task = either(before, after);
+  static Event.@Nullable Builder task(Commit commit, ObjectChange<Task> change) {
+    var before = change.before();
+    var after = change.after();
+    var task = change.object();
     var event = event("task", before, after);
     var states = event.getAttributesCount();
     if (before != null && after != null) {
@@ -157,7 +158,7 @@ final class Events {
       event.putAttributes("state.new", state(after));
       event.putAttributes("desiredstate.new", desired(after));
     }
-    var service = service(commit, task.getServiceId());
+    var service = serviceOf(commit, task.getServiceId());
     if (service != null) {
       labels(event, service.getSpec().getLabelsMap());
       event.putAttributes("service.name", service.getSpec().getName());
@@ -179,14 +180,14 @@ final class Events {
     event.putAllAttributes(labels).putAllAttributes(said);
   }
 
-  private static @Nullable Service service(Commit commit, String id) {
+  private static @Nullable Service serviceOf(Commit commit, String id) {
     ClusterState after = commit.after();
     var service = after.service(id);
     return service != null ? service : commit.before().service(id);
   }
 
   /// An event of any other kind, with the object's name and labels.
-  private static <M extends Message> Event.Builder named(ObjectChange<M> change) {
+  static <M extends Message> Event.Builder named(Commit commit, ObjectChange<M> change) {
     var event = event(change.kind().toString(), change.before(), change.after());
     labels(event, change.kind().labels(change.object()));
     var name = change.kind().name(change.object());
@@ -222,9 +223,5 @@ final class Events {
   private static String word(Enum<?> value, String prefix) {
     var name = value.name().replace(prefix, "");
     return name.equals("UNSPECIFIED") ? "" : name.toLowerCase(Locale.ROOT);
-  }
-
-  private static <T> T either(@Nullable T before, @Nullable T after) {
-    return Objects.requireNonNull(after != null ? after : before);
   }
 }

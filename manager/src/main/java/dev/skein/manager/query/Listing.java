@@ -4,12 +4,12 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.List;
@@ -36,9 +36,9 @@ public final class Listing {
   private int pageBytes;
   private boolean sent;
 
-  private Listing(ClusterState state, Pages pages) {
+  private Listing(ClusterState state, Supplier<List<PeerStatus>> peers, Pages pages) {
     this.state = state;
-    this.view = new ObjectView(state);
+    this.view = new ObjectView(state, peers);
     this.pages = pages;
     this.page = newPage();
   }
@@ -49,73 +49,30 @@ public final class Listing {
   public static void send(
       ClusterState state, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
       throws Rejection, InterruptedException {
-    var listing = new Listing(state, pages);
-    listing.list(request, peers);
+    var kind = Kinds.of(request.getKindValue());
+    if (kind == null) {
+      throw invalid("cannot list objects of kind %d", request.getKindValue());
+    }
+    var listing = new Listing(state, peers, pages);
+    listing.list(KindView.of(kind), request);
     listing.flush(true);
   }
 
-  private void list(ListRequest request, Supplier<List<PeerStatus>> peers)
+  private <M extends Message> void list(KindView<M> kind, ListRequest request)
       throws Rejection, InterruptedException {
-    switch (request.getKind()) {
-      case OBJECT_KIND_NODE -> {
-        var chosen = ObjectFilter.nodes(request.getFiltersList());
-        var managers = peers.get();
-        for (var node : state.nodes().values()) {
-          if (chosen.test(node)) {
-            add(Object.newBuilder().setNode(ObjectView.node(node, managers)).build());
-          }
-        }
+    var choice = kind.chooser().choose(state, request.getFiltersList());
+    for (var object : choice.candidates()) {
+      if (!choice.chosen().test(object)) {
+        continue;
       }
-      case OBJECT_KIND_SERVICE -> {
-        var chosen = ObjectFilter.services(request.getFiltersList());
-        for (var service : state.services().values()) {
-          if (chosen.test(service)) {
-            if (request.getWithStatus()) {
-              page.addServiceStatuses(view.status(service));
-            }
-            add(Object.newBuilder().setService(ObjectView.service(service)).build());
-          }
-        }
+      if (object instanceof Task task) {
+        var detail = view.detail(task);
+        page.addTaskDetails(detail);
+        pageBytes += detail.getSerializedSize();
+      } else if (object instanceof Service service && request.getWithStatus()) {
+        page.addServiceStatuses(view.status(service));
       }
-      case OBJECT_KIND_TASK -> {
-        var choice = ObjectFilter.tasks(state, request.getFiltersList());
-        for (var task : choice.candidates()) {
-          if (choice.chosen().test(task)) {
-            var detail = view.detail(task);
-            page.addTaskDetails(detail);
-            pageBytes += detail.getSerializedSize();
-            add(Object.newBuilder().setTask(view.task(task)).build());
-          }
-        }
-      }
-      case OBJECT_KIND_NETWORK -> {
-        for (var network : ObjectFilter.networks(state, request.getFiltersList())) {
-          add(Kinds.NETWORK.wrap(network));
-        }
-      }
-      case OBJECT_KIND_CLUSTER -> {
-        var cluster = state.cluster();
-        if (cluster != null) {
-          add(Object.newBuilder().setCluster(ObjectView.cluster(cluster)).build());
-        }
-      }
-      default -> {
-        var kind = Kinds.of(request.getKindValue());
-        if (kind == null) {
-          throw invalid("cannot list objects of kind %d", request.getKindValue());
-        }
-        list(kind, request.getFiltersList());
-      }
-    }
-  }
-
-  private <M extends Message> void list(Kind<M> kind, List<Filter> filters)
-      throws Rejection, InterruptedException {
-    var chosen = ObjectFilter.of(kind, filters);
-    for (var object : state.objects(kind).values()) {
-      if (chosen.test(object)) {
-        add(ObjectView.redacted(kind.wrap(object)));
-      }
+      add(kind.kind().wrap(kind.shown().apply(view, object)));
     }
   }
 

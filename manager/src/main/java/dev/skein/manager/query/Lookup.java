@@ -59,8 +59,7 @@ public final class Lookup {
   }
 
   public static Task task(ClusterState state, String ref) throws Rejection {
-    var byId = state.task(ref);
-    return byId != null ? byId : byPrefix(Kinds.TASK, ref, state.tasks(), _ -> true);
+    return object(state, Kinds.TASK, ref);
   }
 
   /// Includes the predefined networks, and ignores those that are being removed.

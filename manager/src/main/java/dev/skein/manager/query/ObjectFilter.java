@@ -51,40 +51,51 @@ final class ObjectFilter {
 
   private ObjectFilter() {}
 
+  /// A filter, with the objects to apply it to: listing the tasks of one service or node doesn't
+  /// scan all tasks.
+  record Choice<M>(Collection<M> candidates, Predicate<M> chosen) {}
+
   /// For kinds that have only id, name and label filters.
-  static <M extends Message> Predicate<M> of(Kind<M> kind, List<Filter> list) throws Rejection {
+  static <M extends Message> Choice<M> of(Kind<M> kind, ClusterState state, List<Filter> list)
+      throws Rejection {
     var filters = new Filters(list, NAMED);
-    return object -> {
-      var name = Objects.requireNonNullElse(kind.name(object), "");
-      return !(object instanceof Config config && config.getSuperseded())
-          && filters.prefix("id", kind.id(object))
-          && filters.prefixIgnoringCase("name", name)
-          && filters.any("names", name, String::equals)
-          && filters.labels("label", kind.labels(object));
-    };
+    Predicate<M> chosen =
+        object -> {
+          var name = Objects.requireNonNullElse(kind.name(object), "");
+          return !(object instanceof Config config && config.getSuperseded())
+              && filters.prefix("id", kind.id(object))
+              && filters.prefixIgnoringCase("name", name)
+              && filters.any("names", name, String::equals)
+              && filters.labels("label", kind.labels(object));
+        };
+    return new Choice<>(state.objects(kind).values(), chosen);
   }
 
-  static Predicate<Service> services(List<Filter> list) throws Rejection {
+  static Choice<Service> services(ClusterState state, List<Filter> list) throws Rejection {
     var filters = new Filters(list, SERVICE);
     var modes = filters.choices("mode", MODES);
-    return service ->
-        !service.getPendingDelete()
-            && filters.prefix("id", service.getId())
-            && filters.prefixIgnoringCase("name", service.getSpec().getName())
-            && filters.labels("label", service.getSpec().getLabelsMap())
-            && (modes.isEmpty() || modes.contains(Mode.of(service.getSpec())))
-            && filters.any(
-                "runtime", Defaults.runtime(service.getSpec().getTaskTemplate()), String::equals);
+    return new Choice<>(
+        state.services().values(),
+        service ->
+            !service.getPendingDelete()
+                && filters.prefix("id", service.getId())
+                && filters.prefixIgnoringCase("name", service.getSpec().getName())
+                && filters.labels("label", service.getSpec().getLabelsMap())
+                && (modes.isEmpty() || modes.contains(Mode.of(service.getSpec())))
+                && filters.any(
+                    "runtime",
+                    Defaults.runtime(service.getSpec().getTaskTemplate()),
+                    String::equals));
   }
 
   /// Only `dangling` needs the state. Each daemon applies the other filters itself, because workers
   /// list networks too.
-  static List<Network> networks(ClusterState state, List<Filter> list) throws Rejection {
+  static Choice<Network> networks(ClusterState state, List<Filter> list) throws Rejection {
     var filters = new Filters(list, Set.of("dangling"));
     var dangling = filters.flag("dangling", true);
-    return NetworkCatalog.all(state).stream()
-        .filter(each -> filters.of("dangling").isEmpty() || isDangling(state, each) == dangling)
-        .toList();
+    return new Choice<>(
+        NetworkCatalog.all(state),
+        each -> filters.of("dangling").isEmpty() || isDangling(state, each) == dangling);
   }
 
   private static boolean isDangling(ClusterState state, Network network) {
@@ -93,7 +104,7 @@ final class ObjectFilter {
         && NetworkCatalog.user(state, network) == null;
   }
 
-  static Predicate<Node> nodes(List<Filter> list) throws Rejection {
+  static Choice<Node> nodes(ClusterState state, List<Filter> list) throws Rejection {
     var filters = new Filters(list, NODE);
     var roles =
         filters.choices(
@@ -101,20 +112,18 @@ final class ObjectFilter {
             Map.of("manager", NodeRole.NODE_ROLE_MANAGER, "worker", NodeRole.NODE_ROLE_WORKER));
     // Every known node was accepted by its join token: there are no pending nodes.
     var memberships = filters.choices("membership", Map.of("accepted", true, "pending", false));
-    return node ->
-        filters.prefix("id", node.getId())
-            && filters.prefixIgnoringCase("name", Lookup.name(node))
-            && filters.labels("label", node.getDescription().getEngine().getLabelsMap())
-            && filters.labels("node.label", node.getSpec().getLabelsMap())
-            && (roles.isEmpty() || roles.contains(node.getSpec().getRole()))
-            && (memberships.isEmpty() || memberships.contains(true));
+    return new Choice<>(
+        state.nodes().values(),
+        node ->
+            filters.prefix("id", node.getId())
+                && filters.prefixIgnoringCase("name", Lookup.name(node))
+                && filters.labels("label", node.getDescription().getEngine().getLabelsMap())
+                && filters.labels("node.label", node.getSpec().getLabelsMap())
+                && (roles.isEmpty() || roles.contains(node.getSpec().getRole()))
+                && (memberships.isEmpty() || memberships.contains(true)));
   }
 
-  /// A task filter, with the tasks to apply it to: listing the tasks of one service or node doesn't
-  /// scan all tasks.
-  record TaskChoice(Collection<Task> candidates, Predicate<Task> chosen) {}
-
-  static TaskChoice tasks(ClusterState state, List<Filter> list) throws Rejection {
+  static Choice<Task> tasks(ClusterState state, List<Filter> list) throws Rejection {
     var filters = new Filters(list, TASK);
     var services = new HashSet<String>();
     for (var ref : filters.of("service")) {
@@ -150,7 +159,7 @@ final class ObjectFilter {
                           .isUpToDate(task, state.node(task.getNodeId()))
                       == upToDate);
         };
-    return new TaskChoice(candidates(state, services, nodes), chosen);
+    return new Choice<>(candidates(state, services, nodes), chosen);
   }
 
   private static Collection<Task> candidates(

@@ -1,16 +1,22 @@
 package dev.skein.manager.query;
 
+import com.google.protobuf.Message;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.GetRequest;
+import dev.skein.proto.v1.GetResponse;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
-import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
@@ -23,25 +29,50 @@ import dev.skein.state.Revisions;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
 public final class ObjectView {
   private final ClusterState state;
+  private final Supplier<List<PeerStatus>> peers;
   private final WaitReasons waitReasons;
 
-  public ObjectView(ClusterState state) {
+  /// @param peers asked only for a manager's node
+  public ObjectView(ClusterState state, Supplier<List<PeerStatus>> peers) {
+    this.peers = peers;
     this.state = state;
     this.waitReasons = new WaitReasons(state);
   }
 
+  /// The object that a request names, with its details.
+  public GetResponse get(GetRequest request) throws Rejection {
+    var kind = Kinds.of(request.getKindValue());
+    if (kind == null) {
+      throw Rejection.invalid("cannot get an object of kind %d", request.getKindValue());
+    }
+    return get(KindView.of(kind), request.getRef());
+  }
+
+  private <M extends Message> GetResponse get(KindView<M> kind, String ref) throws Rejection {
+    var object = kind.finder().find(state, ref);
+    var response = GetResponse.newBuilder().setIndex(state.index());
+    if (object instanceof Task task) {
+      response.setTaskDetail(detail(task));
+    } else if (object instanceof Network network) {
+      response.setNetworkDetail(NetworkMembers.detail(state, network.getId()));
+    }
+    return response.setObject(kind.kind().wrap(kind.shown().apply(this, object))).build();
+  }
+
   /// Adds the manager's leadership and reachability, as the leader sees them.
-  public static Node node(Node node, List<PeerStatus> peers) {
+  Node node(Node node) {
     if (!node.hasManagerStatus()) {
       return node;
     }
     var id = node.getManagerStatus().getRaftId();
-    var peer = peers.stream().filter(each -> each.member().id().equals(id)).findAny().orElse(null);
+    var peer =
+        peers.get().stream().filter(each -> each.member().id().equals(id)).findAny().orElse(null);
     return node.toBuilder()
         .setManagerStatus(
             node.getManagerStatus().toBuilder()
@@ -59,7 +90,7 @@ public final class ObjectView {
   }
 
   /// Adds the next run of a scheduled job.
-  public static Service service(Service service) {
+  static Service service(Service service) {
     var next = Jobs.isScheduled(service) ? CronSchedule.nextOf(service) : null;
     if (next == null) {
       return service;
@@ -86,13 +117,8 @@ public final class ObjectView {
   }
 
   /// Removes a secret's data.
-  public static Object redacted(Object object) {
-    if (!object.hasSecret()) {
-      return object;
-    }
-    var shown = object.toBuilder();
-    shown.getSecretBuilder().getSpecBuilder().clearData();
-    return shown.build();
+  static Config secret(Config secret) {
+    return secret.toBuilder().setSpec(secret.getSpec().toBuilder().clearData()).build();
   }
 
   /// Removes the roots' private keys.

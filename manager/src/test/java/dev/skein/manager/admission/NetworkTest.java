@@ -201,7 +201,7 @@ class NetworkTest {
     service(replicated("db", 2), "small");
     service(replicated("web", 3), "small");
     var reason = "network small has no free address in 10.1.0.0/29";
-    var view = new ObjectView(world.state());
+    var view = new ObjectView(world.state(), List::of);
     assertThat(view.task(world.slot("web", 3)).getStatus().getErr()).startsWith(reason);
     assertThat(explained("web")).contains("web.3 waits for an address: " + reason);
 

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import dev.skein.host.log.Scrubber;
+import dev.skein.state.Kinds;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -14,18 +15,16 @@ import java.util.stream.Collectors;
 ///
 /// Thread-safe.
 final class Redaction {
-  /// Ids, names and addresses: each line has a message and its fields.
+  /// Ids, names and addresses: each line has a message and its fields. Every kind of object shows
+  /// its id and its name.
   static final Set<String> SHOWN =
       fields(
           """
           BackupConfig schedule directory secret
           BackupStatus file node
           Capability name
-          Cluster id default_addr_pool
-          ClusterSpec name
-          Config id
+          Cluster default_addr_pool
           ConfigReference config_id config_name
-          ConfigSpec name
           ContainerNetwork container_id target names
           ContainerSpec image hostname dir user groups stop_signal capability_add capability_drop
           ContainerStatus container_id
@@ -39,13 +38,10 @@ final class Redaction {
           ManagerStatus addr raft_addr raft_id
           MountSpec source target
           Move task_id service_id from_node_id to_node_id
-          Network id
           NetworkAttachment network_id addresses
           NetworkAttachmentConfig target aliases
-          NetworkSpec name driver
-          Node id
+          NetworkSpec driver
           NodeDescription hostname data_path_addr
-          NodeSpec name
           NodeStatus addr
           Placement constraints
           Platform architecture os
@@ -54,10 +50,8 @@ final class Redaction {
           RemoteManager node_id addr
           Schedule expression timezone
           SecretReference secret_id secret_name
-          Service id
-          ServiceSpec name
           SpreadPreference spread_descriptor
-          Task id service_id node_id moved_from
+          Task service_id node_id moved_from
           TaskSpec runtime
           Ulimit name
           Upgrade id digest version
@@ -65,7 +59,8 @@ final class Redaction {
           UpgradeStep node_id version
           VirtualIp network_id addr
           VolumeClaim service volume
-          """);
+          """
+              + idsAndNames());
 
   /// Skein's own sentences. They may quote a withheld value, so they are scrubbed.
   static final Set<String> SCRUBBED =
@@ -108,6 +103,19 @@ final class Redaction {
   /// @param known the objects whose withheld values must not appear in free text either
   Redaction(Iterable<? extends Message> known) {
     known.forEach(object -> learn(object, ""));
+  }
+
+  private static String idsAndNames() {
+    var table = new StringBuilder();
+    for (var kind : Kinds.ALL) {
+      var message = kind.none().getDescriptorForType();
+      table.append(message.getName()).append(" id\n");
+      var spec = message.findFieldByName("spec");
+      if (spec != null) {
+        table.append(spec.getMessageType().getName()).append(" name\n");
+      }
+    }
+    return table.toString();
   }
 
   private static Set<String> fields(String table) {

@@ -1,0 +1,91 @@
+package dev.skein.manager.query;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.Filter;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.ObjectChange;
+import java.util.List;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/// How readers see one kind of object. A kind without an entry here is [#plain].
+///
+/// @param finder resolves a user's reference
+/// @param chooser applies the filters of a list
+/// @param shown adds computed fields and removes secrets
+record KindView<M extends Message>(
+    Kind<M> kind,
+    Finder<M> finder,
+    Chooser<M> chooser,
+    BiFunction<ObjectView, M, M> shown,
+    Announcer<M> announcer) {
+  private static final List<KindView<?>> ENTRIES =
+      List.of(
+          new KindView<>(
+              Kinds.NODE, Lookup::node, ObjectFilter::nodes, ObjectView::node, Events::node),
+          new KindView<>(
+              Kinds.SERVICE,
+              Lookup::service,
+              ObjectFilter::services,
+              (_, service) -> ObjectView.service(service),
+              Events::service),
+          new KindView<>(
+              Kinds.TASK, Lookup::task, ObjectFilter::tasks, ObjectView::task, Events::task),
+          new KindView<>(
+              Kinds.NETWORK,
+              Lookup::network,
+              ObjectFilter::networks,
+              (_, network) -> network,
+              Events::network),
+          new KindView<>(
+              Kinds.CLUSTER,
+              (state, _) -> Lookup.cluster(state),
+              (state, _) ->
+                  new ObjectFilter.Choice<>(state.objects(Kinds.CLUSTER).values(), _ -> true),
+              (_, cluster) -> ObjectView.cluster(cluster),
+              Events::named),
+          plain(Kinds.CONFIG, (_, config) -> config, Events::config),
+          plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), Events::config));
+
+  @FunctionalInterface
+  interface Finder<M> {
+    M find(ClusterState state, String ref) throws Rejection;
+  }
+
+  @FunctionalInterface
+  interface Chooser<M> {
+    ObjectFilter.Choice<M> choose(ClusterState state, List<Filter> filters) throws Rejection;
+  }
+
+  @FunctionalInterface
+  interface Announcer<M extends Message> {
+    /// The event of a change; null for none.
+    Event.@Nullable Builder event(Commit commit, ObjectChange<M> change);
+  }
+
+  @SuppressWarnings("unchecked") // There is one instance of each kind.
+  static <M extends Message> KindView<M> of(Kind<M> kind) {
+    for (var entry : ENTRIES) {
+      if (entry.kind.equals(kind)) {
+        return (KindView<M>) entry;
+      }
+    }
+    return plain(kind, (_, object) -> object, Events::named);
+  }
+
+  /// A kind whose objects are found and filtered by id, name and labels.
+  private static <M extends Message> KindView<M> plain(
+      Kind<M> kind, BiFunction<ObjectView, M, M> shown, Announcer<M> announcer) {
+    return new KindView<>(
+        kind,
+        (state, ref) -> Lookup.object(state, kind, ref),
+        (state, filters) -> ObjectFilter.of(kind, state, filters),
+        shown,
+        announcer);
+  }
+}

@@ -11,8 +11,13 @@ import dev.skein.api.operation.Access;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -137,6 +142,21 @@ class OperationsTest {
             "service.create " + api.control.spec(id).getName() + " [Image=a]",
             "service.exec web [Program=sh]",
             "exec.start web [Program=sh]");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"FEATURE_OPERATIONS, true", "FEATURE_MACHINES, false"})
+  void onlyAClusterWithAnOlderManagerGetsItsCountsFilledInBeforeAdmission(
+      Feature level, boolean filled) throws Exception {
+    var store = new InMemoryStore();
+    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(level.getNumber());
+    store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build())));
+    api.node.replica = store.state();
+
+    var created = client.request("POST", "/services/create", SPEC.formatted("web")).json();
+
+    var spec = api.control.spec(created.getAsJsonObject().get("ID").getAsString());
+    assertThat(spec.getMode().getReplicated().hasReplicas()).isEqualTo(filled);
   }
 
   @Test

@@ -13,6 +13,8 @@ import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Event;
@@ -23,9 +25,11 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
@@ -46,6 +50,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -64,6 +69,7 @@ class RealControlTest {
   private final InMemoryStore store = new InMemoryStore();
   private final EventLog events = new EventLog(store, InstantSource.system());
   private final DyingLeaders leaders = new DyingLeaders();
+  private final List<Principal> principals = new CopyOnWriteArrayList<>();
   private ApiFixture api;
   private DockerCli docker;
 
@@ -85,7 +91,14 @@ class RealControlTest {
             new IdSource(new Random(3)),
             InstantSource.system(),
             task -> Thread.ofVirtual().start(task));
-    api = ApiFixture.over(() -> ServerInterceptors.intercept(control, leaders));
+    api =
+        ApiFixture.over(
+            () ->
+                ServerInterceptors.intercept(
+                    control,
+                    leaders,
+                    notingPrincipals(),
+                    CallerInterceptor.forLocalCalls(FakeNode.ID)));
     docker = new DockerCli(api.socket);
     store.commit(
         Bootstrap.create(
@@ -105,6 +118,17 @@ class RealControlTest {
             Instant.now(),
             random));
     api.node.becomeManager();
+  }
+
+  private ServerInterceptor notingPrincipals() {
+    return new ServerInterceptor() {
+      @Override
+      public <Q, R> ServerCall.Listener<Q> interceptCall(
+          ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+        principals.add(Principals.CURRENT.get());
+        return next.startCall(call, headers);
+      }
+    };
   }
 
   @AfterEach
@@ -141,6 +165,26 @@ class RealControlTest {
     assertThat(docker.ok("swarm", "ca")).contains("BEGIN CERTIFICATE");
     assertThat(docker.ok("info", "-f", "{{len .Swarm.Cluster.TLSInfo.CertIssuerPublicKey}}"))
         .isEqualTo("91");
+  }
+
+  @Test
+  void theLeaderLearnsWhoAsksAndFillsInTheCounts() throws Exception {
+    api.node.replica = store.state();
+    api.node.role = UserRole.USER_ROLE_DEPLOYER;
+    try (var client = api.connect()) {
+      var spec = "{\"Name\":\"web\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}";
+      var version = index(client.request("POST", "/services/create", spec));
+      api.node.replica = store.state();
+      index(client.request("POST", "/services/web/update?version=" + version, spec));
+      assertThat(specOf(client.get("/services/web")).get("Mode"))
+          .hasToString("{\"Replicated\":{\"Replicas\":1}}");
+    }
+    var user = api.monitor.records.getFirst().getUser();
+    assertThat(user).startsWith("uid=");
+    assertThat(principals)
+        .containsOnly(Principal.newBuilder().setUser(user).setRole(api.node.role).build());
+    assertThat(api.monitor.records.getLast().getDetailsList()).as("what changed").isEmpty();
+    api.node.role = UserRole.USER_ROLE_ADMIN;
   }
 
   /// The index of a change is the version that it gave to the object.

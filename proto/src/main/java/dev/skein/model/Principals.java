@@ -6,6 +6,7 @@ import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
 import io.grpc.ClientInterceptor;
+import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.protobuf.ProtoUtils;
@@ -17,6 +18,12 @@ public final class Principals {
   /// Names the principal of a call. The leader believes only managers.
   public static final Metadata.Key<Principal> HEADER =
       ProtoUtils.keyForProto(Principal.getDefaultInstance());
+
+  /// The principal of the call that a manager serves on this thread; outside calls, the leader.
+  public static final Context.Key<Principal> CURRENT =
+      Context.keyWithDefault(
+          "skein-principal",
+          Principal.newBuilder().setUser("leader").setRole(UserRole.USER_ROLE_ADMIN).build());
 
   private Principals() {}
 

@@ -5,6 +5,7 @@ import dev.skein.api.http.Client;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.SpecChanges;
+import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Cluster;
@@ -155,7 +156,7 @@ final class AuditEntry {
     var keepsOwn = handled.has(Quirk.KEEPS_OWN_FIELDS);
     switch (declaration.audit().subject().apply(handled)) {
       case ServiceSpec spec when before instanceof Service old ->
-          changes(old.getSpec(), spec, keepsOwn);
+          changes(old.getSpec(), ServiceCounts.filled(spec), keepsOwn);
       case NodeSpec spec when before instanceof Node old -> changes(old.getSpec(), spec, keepsOwn);
       case ClusterSpec spec when before instanceof Cluster old ->
           changes(old.getSpec(), spec, keepsOwn);

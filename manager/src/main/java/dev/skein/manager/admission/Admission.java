@@ -6,11 +6,14 @@ import com.google.protobuf.Message;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.PeerStatus;
@@ -66,7 +69,29 @@ public final class Admission {
     }
   }
 
-  /// Validates a mutation against a state.
+  /// Checks that the principal may ask for the mutation, and validates it.
+  ///
+  /// @throws Rejection if the mutation is not allowed
+  public Admitted admit(ClusterState state, Principal principal, Mutation mutation)
+      throws Rejection {
+    var needed =
+        switch (mutation) {
+          case Mutation.CreateService _,
+              Mutation.UpdateService _,
+              Mutation.RemoveService _,
+              Mutation.CreateObject _,
+              Mutation.UpdateObject _,
+              Mutation.RemoveObject _ ->
+              UserRole.USER_ROLE_DEPLOYER;
+          default -> UserRole.USER_ROLE_ADMIN;
+        };
+    if (!Principals.has(principal, needed)) {
+      throw Rejection.denied(principal, needed);
+    }
+    return admit(state, mutation);
+  }
+
+  /// Validates a mutation against a state, whoever asks.
   ///
   /// @throws Rejection if the mutation is not allowed
   public Admitted admit(ClusterState state, Mutation mutation) throws Rejection {
@@ -101,10 +126,7 @@ public final class Admission {
           services.create(state, request, id, now);
       case Mutation.UpdateService(var request, var now) -> services.update(state, request, now);
       case Mutation.Autoscale decided -> services.autoscale(state, decided);
-      case Mutation.Rearrange(var request, var id, var now) ->
-          RearrangeAdmission.rearrange(state, request, id, now);
-      case Mutation.ChangeUpgrade(var request, var id) ->
-          UpgradeAdmission.change(state, request, id);
+      case Mutation.WithRules own -> own.decide(state);
       case Mutation.RemoveService(var request) -> services.remove(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);

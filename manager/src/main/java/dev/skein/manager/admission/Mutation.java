@@ -1,5 +1,6 @@
 package dev.skein.manager.admission;
 
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.RearrangeRequest;
@@ -11,11 +12,17 @@ import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpgradeRequest;
+import dev.skein.state.ClusterState;
 import java.time.Instant;
 
 /// A requested change. It carries all ids and times, so that [Admission] can repeat its decision on
 /// a newer state.
 public sealed interface Mutation {
+  /// A mutation that needs nothing but the state, and so brings its own rules.
+  non-sealed interface WithRules extends Mutation {
+    Admission.Admitted decide(ClusterState state) throws Rejection;
+  }
+
   /// Creates a service.
   ///
   /// @param id id of the new service
@@ -54,12 +61,22 @@ public sealed interface Mutation {
   /// Moves replicas to other nodes, or stops the moves under way.
   ///
   /// @param id id of the new rearrangement
-  record Rearrange(RearrangeRequest request, String id, Instant now) implements Mutation {}
+  record Rearrange(RearrangeRequest request, String id, Instant now) implements WithRules {
+    @Override
+    public Admission.Admitted decide(ClusterState state) throws Rejection {
+      return RearrangeAdmission.rearrange(state, request, id, now);
+    }
+  }
 
   /// Starts or stops an upgrade.
   ///
   /// @param id id of a new upgrade
-  record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation {}
+  record ChangeUpgrade(UpgradeRequest request, String id) implements WithRules {
+    @Override
+    public Admission.Admitted decide(ClusterState state) throws Rejection {
+      return UpgradeAdmission.change(state, request, id);
+    }
+  }
 
   /// Creates an object of a kind without mutations of its own.
   ///

@@ -3,6 +3,9 @@ package dev.skein.manager.admission;
 import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Principals;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
@@ -14,10 +17,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Executes mutations on the leader: validates them by [Admission] and proposes their changes.
 /// Thread-safe.
 public final class Mutations {
+  private static final Logger LOG = LoggerFactory.getLogger(Mutations.class);
+
   /// Maximum attempts when the state changes under a mutation.
   private static final int ATTEMPTS_MAX = 10;
 
@@ -57,6 +64,10 @@ public final class Mutations {
   public CompletableFuture<Done> submit(Mutation mutation) {
     var attempts = new Attempts(mutation);
     attempts.begin();
+    // The audit record is on the manager that took the request, and may be lost with it.
+    if (!attempts.principal.getForwardedBy().isEmpty()) {
+      var _ = attempts.done.thenAcceptAsync(attempts::log, threads);
+    }
     return attempts.done;
   }
 
@@ -76,12 +87,23 @@ public final class Mutations {
   /// The attempts of one mutation; each step starts the next.
   private final class Attempts {
     private final Mutation mutation;
+    private final Principal principal = Principals.CURRENT.get();
     private final Deadline deadline = Answer.deadline();
     private final CompletableFuture<Done> done = new CompletableFuture<>();
     private int count;
 
     Attempts(Mutation mutation) {
       this.mutation = mutation;
+    }
+
+    void log(Done committed) {
+      LOG.info(
+          "{} of {} at index {} for {}, through manager {}",
+          mutation.getClass().getSimpleName(),
+          committed.admitted().id(),
+          committed.index(),
+          UserText.oneLine(principal.getUser()),
+          principal.getForwardedBy());
     }
 
     void begin() {
@@ -103,7 +125,7 @@ public final class Mutations {
           throw new StoreException.UnavailableException(
               "the leader is too busy: try again", null, false);
         }
-        var admitted = admission.admit(store.state(), mutation);
+        var admitted = admission.admit(store.state(), principal, mutation);
         then(
             store.propose(ChangeSets.of(clock.instant(), admitted.changes())),
             index -> done.complete(new Done(index, admitted)));

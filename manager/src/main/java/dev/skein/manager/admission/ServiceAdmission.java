@@ -20,6 +20,7 @@ import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.ServiceCounts;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AutoscaleStatus;
@@ -41,7 +42,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Validates changes to services. Specs are stored as the user wrote them.
+/// Validates changes to services. Specs are stored as the user wrote them, with their
+/// [ServiceCounts].
 final class ServiceAdmission {
   /// The logins of cloud registries take up to 4 KB.
   private static final int AUTH_BYTES_MAX = 16 << 10;
@@ -54,8 +56,8 @@ final class ServiceAdmission {
 
   Admitted create(ClusterState state, CreateServiceRequest request, String id, Instant now)
       throws Rejection {
-    var spec =
-        ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(request.getSpec()));
+    var given = ServiceCounts.filled(request.getSpec());
+    var spec = ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(given));
     rules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
@@ -93,10 +95,10 @@ final class ServiceAdmission {
     if (request.getPromote()) {
       return Admitted.of(service.getId(), ChangeSets.update(promoted(service)));
     }
-    var given =
-        request.getKeepBeyondDocker()
-            ? BeyondDocker.kept(service.getSpec(), request.getSpec())
-            : request.getSpec();
+    var given = ServiceCounts.filled(request.getSpec());
+    if (request.getKeepBeyondDocker()) {
+      given = BeyondDocker.kept(service.getSpec(), given);
+    }
     var spec =
         ServiceNetworks.resolved(
             state,

@@ -1,6 +1,9 @@
 package dev.skein.manager.rpc;
 
 import com.google.errorprone.annotations.FormatMethod;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
 import io.grpc.Status;
 import io.grpc.StatusException;
 
@@ -25,6 +28,11 @@ public final class Rejection extends StatusException {
   @FormatMethod
   public static Rejection invalid(String format, Object... values) {
     return new Rejection(Status.Code.INVALID_ARGUMENT, format.formatted(values));
+  }
+
+  /// The caller's role does not allow the request.
+  public static Rejection denied(Principal principal, UserRole needed) {
+    return new Rejection(Status.Code.PERMISSION_DENIED, Principals.denial(principal, needed));
   }
 
   /// The referenced object does not exist.

@@ -4,6 +4,7 @@ import static dev.skein.manager.admission.Specs.manager;
 import static dev.skein.manager.admission.Specs.peer;
 import static dev.skein.manager.admission.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
@@ -13,6 +14,7 @@ import dev.skein.manager.admission.Specs;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.CallThreads;
+import dev.skein.model.Principals;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;
@@ -24,11 +26,14 @@ import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Reachability;
+import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -250,6 +255,36 @@ class ControlServiceTest {
               StoreException.UnavailableException.class, e -> assertThat(e.begun()).isFalse());
     }
     assertThat(store.state().serviceByName("web")).isNull();
+  }
+
+  @Test
+  void admissionRefusesWhatThePrincipalsRoleDoesNotAllow() throws Exception {
+    var create =
+        new Mutation.CreateService(
+            CreateServiceRequest.newBuilder().setSpec(Specs.web()).build(), "s1", NOW);
+    var remove =
+        new Mutation.RemoveNode(
+            RemoveNodeRequest.newBuilder().setRef("beta").setForce(true).build());
+
+    assertThatThrownBy(() -> commitAs(UserRole.USER_ROLE_VIEWER_VALUE, create))
+        .hasMessageContaining("needs the role deployer, which tls=CN=alice does not have");
+    assertThatThrownBy(() -> commitAs(99, create))
+        .as("a newer program's role")
+        .hasMessageStartingWith("permission denied");
+    commitAs(UserRole.USER_ROLE_DEPLOYER_VALUE, create);
+    assertThatThrownBy(() -> commitAs(UserRole.USER_ROLE_DEPLOYER_VALUE, remove))
+        .hasMessageContaining("needs the role admin");
+    commitAs(UserRole.USER_ROLE_ADMIN_VALUE, remove);
+
+    assertThat(store.state().serviceByName("web")).isNotNull();
+    assertThat(store.state().node("w1")).isNull();
+  }
+
+  private void commitAs(int role, Mutation mutation) throws Exception {
+    var admission = new Admission(SpecLimits.DEFAULT, () -> PEERS, new SecureRandom());
+    var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
+    var alice = Principal.newBuilder().setUser("tls=CN=alice").setRoleValue(role).build();
+    Context.ROOT.withValue(Principals.CURRENT, alice).call(() -> mutations.commit(mutation));
   }
 
   @Test

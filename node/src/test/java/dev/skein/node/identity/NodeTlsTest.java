@@ -7,8 +7,11 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
 import io.grpc.Channel;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientInterceptors;
@@ -49,6 +52,7 @@ class NodeTlsTest {
   private final NodeTls serverTls = new NodeTls(authority.manager("m1"), this::now);
   private final List<ManagedChannel> channels = new ArrayList<>();
   private final List<Boolean> fromManager = new CopyOnWriteArrayList<>();
+  private final List<Principal> principals = new CopyOnWriteArrayList<>();
   private volatile Instant now = NOW;
   private Server server;
 
@@ -69,6 +73,15 @@ class NodeTlsTest {
     return NettyServerBuilder.forAddress(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), tls.serverCredentials())
         .addService(new Echo())
+        .intercept(
+            new ServerInterceptor() {
+              @Override
+              public <Q, R> ServerCall.Listener<Q> interceptCall(
+                  ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+                principals.add(Principals.CURRENT.get());
+                return next.startCall(call, headers);
+              }
+            })
         .intercept(callers)
         .intercept(
             new ServerInterceptor() {
@@ -93,6 +106,24 @@ class NodeTlsTest {
   void aMemberIsKnownByItsCertificate() {
     assertThat(callAs(authority.worker("w1"))).isEqualTo("w1 NODE_ROLE_WORKER");
     assertThat(callAs(authority.manager("m2"))).isEqualTo("m2 NODE_ROLE_MANAGER");
+  }
+
+  @Test
+  void onlyAManagerVouchesForAUserAndOneThatNamesNoneIsAnAdmin() {
+    var alice =
+        Principal.newBuilder().setUser("alice").setRole(UserRole.USER_ROLE_DEPLOYER).build();
+    var vouching = Principals.vouching(() -> alice);
+
+    call(ClientInterceptors.intercept(channelTo(server, authority.manager("m2")), vouching));
+    call(ClientInterceptors.intercept(channelTo(server, authority.worker("w1")), vouching));
+    callAs(authority.manager("m3"));
+
+    assertThat(principals)
+        .map(each -> each.getUser() + " " + each.getRole() + " " + each.getForwardedBy())
+        .containsExactly(
+            "alice USER_ROLE_DEPLOYER m2",
+            "node=w1 USER_ROLE_UNSPECIFIED ",
+            "node=m3 USER_ROLE_ADMIN ");
   }
 
   @Test

@@ -19,13 +19,14 @@ import dev.skein.api.operation.Reply;
 import dev.skein.api.route.image.ProcessImage;
 import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.log.LogStream;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
+import dev.skein.model.Features;
+import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
 import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
@@ -123,7 +124,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
   private CreatedService create(ApiRequest<ServiceSpec> request) throws StatusException {
     var asked =
         CreateServiceRequest.newBuilder()
-            .setSpec(request.body())
+            .setSpec(forLeader(request.body()))
             .setRegistryAuth(RegistryRoutes.auth(request));
     var created =
         asked.getSpec().getName().isEmpty()
@@ -158,7 +159,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
     if (rollback == null || rollback.equals("none")) {
-      update.setSpec(request.body());
+      update.setSpec(forLeader(request.body()));
     } else if (rollback.equals("previous")) {
       update.setRollback(true);
     } else {
@@ -194,29 +195,16 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
     if (read.getTaskTemplate().getNetworksCount() == 0 && networks.getNetworksCount() > 0) {
       read = read.toBuilder().mergeTaskTemplate(networks).build();
     }
-    return counted(ProcessImage.normalized(read));
+    return ProcessImage.normalized(read);
   }
 
-  /// Fills in replica and completion counts: Docker stores them, and its clients read them without
-  /// a check.
-  private static ServiceSpec counted(ServiceSpec spec) {
-    var counted = spec.toBuilder();
-    switch (Mode.of(spec)) {
-      case REPLICATED ->
-          counted.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(spec));
-      case REPLICATED_JOB -> {
-        var job = counted.getModeBuilder().getReplicatedJobBuilder();
-        job.setTotalCompletions(Defaults.totalCompletions(spec));
-        if (Defaults.maxConcurrent(spec) > 0) {
-          job.setMaxConcurrent(Defaults.maxConcurrent(spec));
-        } else if (job.getTotalCompletions() == 0) {
-          // A stack file's `replicas: 0` sets both. The job must run when it is scaled.
-          job.clearMaxConcurrent();
-        }
-      }
-      case GLOBAL, GLOBAL_JOB -> {}
-    }
-    return counted.build();
+  /// The spec as the user wrote it, unless an older manager may lead: its admission fills in no
+  /// counts. A cluster's level never falls, so an outdated replica does no harm.
+  private ServiceSpec forLeader(ServiceSpec spec) {
+    var replica = node.replica();
+    var cluster = replica == null ? null : replica.cluster();
+    var isLeaderNew = cluster != null && Features.level(cluster) >= Feature.FEATURE_MACHINES_VALUE;
+    return isLeaderNew ? spec : ServiceCounts.filled(spec);
   }
 
   private void remove(ApiRequest<?> request) throws StatusException {

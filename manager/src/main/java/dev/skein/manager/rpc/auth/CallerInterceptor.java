@@ -1,7 +1,10 @@
 package dev.skein.manager.rpc.auth;
 
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -18,7 +21,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /// Identifies the caller by its certificate, refuses calls that its role does not allow, and
-/// provides it as [Caller#current()].
+/// provides it as [Caller#current()]. The user for whom a manager calls is [Principals#CURRENT].
 ///
 /// The TLS layer has already verified that the certificate belongs to this cluster. Its validity
 /// period is checked for each call, because connections outlive certificates. A certificate that is
@@ -90,9 +93,11 @@ public final class CallerInterceptor implements ServerInterceptor {
       ServerCall<ReqT, RespT> call, Metadata headers, ServerCallHandler<ReqT, RespT> next) {
     var connected = Caller.ANONYMOUS;
     Caller certified;
+    Principal vouchedFor;
     try {
       connected = identify(call);
       certified = behind(connected, headers);
+      vouchedFor = headers.get(Principals.HEADER);
     } catch (IllegalArgumentException e) {
       return refuse(call, connected, Status.UNAUTHENTICATED.withDescription(e.getMessage()));
     }
@@ -125,7 +130,9 @@ public final class CallerInterceptor implements ServerInterceptor {
     // A forwarded call is recorded by the first manager, which knows the caller's address.
     var handler =
         audit != null && certified.equals(connected) ? audit.watching(call, caller, next) : next;
-    var context = Context.current().withValue(Caller.KEY, caller);
+    var context =
+        Context.current()
+            .withValues(Caller.KEY, caller, Principals.CURRENT, principal(caller, vouchedFor));
     // The forwarding manager has already counted callers without a certificate.
     if (caller.isManager() || (connected.isMember() && !caller.isMember())) {
       return Contexts.interceptCall(context, call, headers, handler);
@@ -152,6 +159,18 @@ public final class CallerInterceptor implements ServerInterceptor {
     } catch (IllegalArgumentException unidentified) {
       return false;
     }
+  }
+
+  /// Only a manager may vouch for a user. One that names none asks for itself or runs an older
+  /// program, whose users are all admins.
+  private Principal principal(Caller caller, @Nullable Principal vouchedFor) {
+    if (caller.isManager() && vouchedFor != null) {
+      return vouchedFor.toBuilder().setForwardedBy(local == null ? caller.nodeId() : "").build();
+    }
+    return Principal.newBuilder()
+        .setUser("node=" + caller.nodeId())
+        .setRole(caller.isManager() ? UserRole.USER_ROLE_ADMIN : UserRole.USER_ROLE_UNSPECIFIED)
+        .build();
   }
 
   private Caller identify(ServerCall<?, ?> call) {

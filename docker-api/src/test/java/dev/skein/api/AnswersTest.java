@@ -467,7 +467,9 @@ class AnswersTest {
         .isEqualTo(
             JsonParser.parseString(
                 "{\"Name\":\"memory limits\",\"Reason\":\"needs root for cgroups\"}"));
-    assertThat(node.getAsJsonObject("Memory").get("ResidentBytes").getAsLong()).isPositive();
+    for (var measure : List.of("ResidentBytes", "AnonymousBytes", "ProportionalBytes")) {
+      assertThat(node.getAsJsonObject("Memory").get(measure).getAsLong()).isPositive();
+    }
     assertThat(node.get("Version").getAsString()).isEqualTo("0.1.0");
   }
 }

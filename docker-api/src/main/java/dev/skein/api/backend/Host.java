@@ -21,9 +21,7 @@ public record Host(String operatingSystem, String kernelVersion, int processors)
       };
 
   private static final Path OS_RELEASE = Path.of("/etc/os-release");
-  private static final Path PROCESS_STATUS = Path.of("/proc/self/status");
   private static final String PRETTY_NAME = "PRETTY_NAME=";
-  private static final String RESIDENT = "VmRSS:";
 
   public static Host read() {
     return new Host(
@@ -39,20 +37,6 @@ public record Host(String operatingSystem, String kernelVersion, int processors)
           .orElse(OS);
     } catch (IOException e) {
       return OS; // Some distributions lack the file.
-    }
-  }
-
-  /// This process's resident memory; 0 if the kernel doesn't report it.
-  public static long residentBytes() {
-    try (var lines = Files.lines(PROCESS_STATUS)) {
-      return lines
-          .filter(line -> line.startsWith(RESIDENT))
-          .map(line -> line.replaceAll("\\D", ""))
-          .mapToLong(kibibytes -> Long.parseLong(kibibytes) << 10)
-          .findFirst()
-          .orElse(0);
-    } catch (IOException e) {
-      return 0;
     }
   }
 }

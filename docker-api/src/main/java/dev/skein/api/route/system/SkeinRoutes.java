@@ -18,6 +18,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.host.jvm.HeapUse;
+import dev.skein.host.process.MemoryUse;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.DaemonInfo;
@@ -60,7 +61,9 @@ public record SkeinRoutes(
         .setStartedAt(Times.timestamp(startedAt))
         .setMemory(
             DaemonInfo.Memory.newBuilder()
-                .setResidentBytes(Host.residentBytes())
+                .setResidentBytes(MemoryUse.SELF.residentBytes())
+                .setAnonymousBytes(MemoryUse.SELF.anonymousBytes())
+                .setProportionalBytes(MemoryUse.SELF.proportionalBytes())
                 .setHeapUsedBytes(heap.usedBytes())
                 .setHeapCommittedBytes(heap.committedBytes())
                 .setHeapMaxBytes(Runtime.getRuntime().maxMemory()))

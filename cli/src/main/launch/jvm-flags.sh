@@ -7,12 +7,20 @@ server_flags='--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access
 heap_flags='-XX:+UseG1GC -XX:G1HeapRegionSize=1m -XX:MaxNewSize=64m -XX:MaxGCPauseMillis=50 -XX:ParallelGCThreads=2
   -XX:ConcGCThreads=1 -XX:G1PeriodicGCInterval=300000 -XX:+ExplicitGCInvokesConcurrent -XX:+UseCompactObjectHeaders
   -Xms16m -XX:MinHeapFreeRatio=10 -XX:MaxHeapFreeRatio=20 -XX:GCTimeRatio=1 -XX:+ExitOnOutOfMemoryError'
-# Both copies of Netty take buffers in chunks of 512 KB instead of 4 MB.
-native_flags='-XX:TrimNativeHeapInterval=10000 -Dio.netty.allocator.maxOrder=6
-  -Dorg.apache.ratis.thirdparty.io.netty.allocator.maxOrder=6'
+# Both copies of Netty take buffers in chunks of 512 KB instead of 4 MB, and for all threads together.
+native_flags=-XX:TrimNativeHeapInterval=10000
+for netty in io.netty.allocator org.apache.ratis.thirdparty.io.netty.allocator; do
+  native_flags="$native_flags -D$netty.maxOrder=6 -D$netty.numDirectArenas=1 -D$netty.numHeapArenas=1"
+done
 # C1 alone: a daemon works in bursts, which end before C2 has paid for itself. Without relocation
 # the cache is mapped as it is, and its pages are shared.
 code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
+# Most methods that serve a request run once for it, and would stay interpreted for 256 requests. The same
+# threshold for all code would fill the memory with what runs only at the start.
+code_flags="$code_flags -XX:CompileCommand=quiet"
+for package in dev.skein io.grpc io.netty org.apache.ratis; do
+  code_flags="$code_flags -XX:CompileCommand=CompileThresholdScaling,$package.*::*,0.1"
+done
 # A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, every slow write
 # would delay the others until Carriers has replaced its carrier. Idle ones end.
 thread_flags='-Djdk.virtualThreadScheduler.parallelism=8'

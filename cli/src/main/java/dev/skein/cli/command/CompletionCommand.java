@@ -9,6 +9,7 @@ import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
@@ -129,17 +130,8 @@ final class CompletionCommand {
     if (last.startsWith("-")) {
       return names(leaf.flags());
     }
-    return switch (leaf.naming()) {
-      case NOTHING -> List.of();
-      case WORDS -> leaf.words();
-      case VOLUMES -> fromDaemon(context, "/volumes", "Name");
-      case IMAGES -> fromDaemon(context, "/images/json", "RepoTags");
-      case NODES -> fromDaemon(context, "/nodes", "Description.Hostname");
-      case NETWORKS -> fromDaemon(context, "/networks", "Name");
-      case SERVICES -> fromDaemon(context, "/services", "Spec.Name");
-      case SECRETS -> fromDaemon(context, "/secrets", "Spec.Name");
-      case CONFIGS -> fromDaemon(context, "/configs", "Spec.Name");
-    };
+    Naming naming = leaf.naming();
+    return naming == null ? leaf.words() : fromDaemon(context, naming.route(), naming.field());
   }
 
   private static List<String> names(List<Flag> flags) {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// A command of the program: a group of commands, or an executable one.
 public sealed interface Command {
@@ -44,25 +45,17 @@ public sealed interface Command {
   }
 
   /// The kind of object that a command's arguments name, for completion.
-  enum Naming {
-    /// Nothing that can be listed.
-    NOTHING,
-    /// Nodes.
-    NODES,
-    /// Networks.
-    NETWORKS,
-    /// Services.
-    SERVICES,
-    /// Volumes.
-    VOLUMES,
-    /// Images of the node.
-    IMAGES,
-    /// Configs.
-    CONFIGS,
-    /// Secrets.
-    SECRETS,
-    /// Fixed words, from [Leaf#words].
-    WORDS
+  ///
+  /// @param route lists the objects
+  /// @param field the path to an object's name, or to its list of names
+  record Naming(String route, String field) {
+    public static final Naming NODES = new Naming("/nodes", "Description.Hostname");
+    public static final Naming NETWORKS = new Naming("/networks", "Name");
+    public static final Naming SERVICES = new Naming("/services", "Spec.Name");
+    public static final Naming VOLUMES = new Naming("/volumes", "Name");
+    public static final Naming IMAGES = new Naming("/images/json", "RepoTags");
+    public static final Naming CONFIGS = new Naming("/configs", "Spec.Name");
+    public static final Naming SECRETS = new Naming("/secrets", "Spec.Name");
   }
 
   /// An executable command.
@@ -74,7 +67,7 @@ public sealed interface Command {
   /// @param argumentsMin minimum number of arguments
   /// @param argumentsMax maximum number of arguments
   /// @param examples command lines for the help
-  /// @param naming the kind of object that its arguments name
+  /// @param naming the kind of object that its arguments name, if any
   /// @param words the fixed words that its arguments can be
   /// @param readOnly see [Builder#readOnly]
   record Leaf(
@@ -85,7 +78,7 @@ public sealed interface Command {
       int argumentsMin,
       int argumentsMax,
       List<String> examples,
-      Naming naming,
+      @Nullable Naming naming,
       List<String> words,
       boolean readOnly,
       Action action)
@@ -106,7 +99,7 @@ public sealed interface Command {
     private boolean readOnly;
     private int min;
     private int max;
-    private Naming naming = Naming.NOTHING;
+    private @Nullable Naming naming;
     private List<String> words = List.of();
 
     private Builder(String usage, String description) {
@@ -154,7 +147,6 @@ public sealed interface Command {
 
     /// Sets the fixed words that the arguments can be.
     public Builder words(String... all) {
-      naming = Naming.WORDS;
       words = List.of(all);
       return this;
     }

@@ -3,17 +3,19 @@ package dev.skein.system.released;
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
+import dev.skein.state.Kinds;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 
 /// Asks a manager of a recorded swarm: first the release's daemon, later this build's.
 public final class Answers {
-  /// The route that lists each kind of object.
-  static final Map<String, String> LISTS =
+  /// The routes that list the kinds of objects that Docker has. Others are at `/skein/v1/KINDs`.
+  private static final Map<String, String> LISTS =
       Map.of(
           "cluster", "/swarm",
           "node", "/nodes",
@@ -42,7 +44,9 @@ public final class Answers {
   /// Every field of every object, like `service/web.Spec.Name = "web"`.
   public List<String> objects() throws IOException {
     var entries = new ArrayList<String>();
-    for (var kind : LISTS.keySet()) {
+    var kinds = new TreeSet<>(LISTS.keySet());
+    Kinds.ALL.forEach(kind -> kinds.add(kind.toString()));
+    for (var kind : kinds) {
       for (var object : list(kind)) {
         JsonEntries.values(kind + "/" + name(kind, object), object).forEach(entries::add);
       }
@@ -51,7 +55,7 @@ public final class Answers {
   }
 
   private List<JsonElement> list(String kind) throws IOException {
-    var route = LISTS.getOrDefault(kind, "");
+    var route = LISTS.getOrDefault(kind, "/skein/v1/" + kind + "s");
     return switch (kind) {
       case "cluster" -> List.of(client.object(route));
       case "volume" ->

@@ -75,9 +75,12 @@ final class ReleasedDataTest {
   void theNextReleaseIsRecordedWithEveryKindOfObject() throws Exception {
     var script = Files.readString(Checkout.root().resolve("system-tests/record-release"));
     for (var kind : Kinds.ALL) {
-      assertThat(Answers.LISTS).as("the routes in Answers").containsKey(kind.toString());
-      assertThat(IMPLICIT.contains(kind) || script.contains("skein " + kind + " create "))
-          .withFailMessage("system-tests/record-release creates no %s", kind)
+      var own = Checkout.root().resolve("system-tests/kinds/" + kind + ".sh");
+      assertThat(
+              IMPLICIT.contains(kind)
+                  || Files.exists(own)
+                  || script.contains("skein " + kind + " create "))
+          .withFailMessage("system-tests/record-release creates no %s: write %s", kind, own)
           .isTrue();
     }
   }

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.query.Lookup;
@@ -113,7 +114,7 @@ final class ClusterAdmission {
       if (node.getDescription().hasPlatform()
           && Features.level(node) < Feature.FEATURE_CONTAINERS_VALUE) {
         throw precondition(
-            "node %s can't follow a rotation: update skein on it", Lookup.name(node));
+            "node %s can't follow a rotation: update skein on it", NodeNames.of(node));
       }
     }
     cluster.setRootRotation(RootAuthority.of(cluster.getRootCa(), random).rotation(now));

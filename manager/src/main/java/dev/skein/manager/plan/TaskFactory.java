@@ -37,10 +37,19 @@ public final class TaskFactory {
         .setNodeId(slot.nodeId())
         .setSpecVersion(specVersion)
         .setDesiredState(desired)
-        .setStatus(
-            TaskStatus.newBuilder()
-                .setTimestamp(Times.timestamp(now))
-                .setState(allocated ? TaskState.TASK_STATE_PENDING : TaskState.TASK_STATE_NEW)
-                .setMessage(allocated ? "pending task scheduling" : "created"));
+        .setStatus(allocated ? pending(now) : status(TaskState.TASK_STATE_NEW, "created", now));
+  }
+
+  /// A status that the managers give a task.
+  public static TaskStatus.Builder status(TaskState state, String message, Instant now) {
+    return TaskStatus.newBuilder()
+        .setTimestamp(Times.timestamp(now))
+        .setState(state)
+        .setMessage(message);
+  }
+
+  /// The status of a task that waits for a node.
+  public static TaskStatus.Builder pending(Instant now) {
+    return status(TaskState.TASK_STATE_PENDING, "pending task scheduling", now);
   }
 }

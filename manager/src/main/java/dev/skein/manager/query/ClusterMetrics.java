@@ -1,6 +1,7 @@
 package dev.skein.manager.query;
 
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.NodeNames;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BackupStatus;
@@ -35,7 +36,7 @@ public final class ClusterMetrics {
           "Whether the leader counts the node as ready.",
           node.getStatus().getState() == NodeState.NODE_STATE_READY,
           "node",
-          Lookup.name(node),
+          NodeNames.of(node),
           "node_id",
           node.getId(),
           "availability",

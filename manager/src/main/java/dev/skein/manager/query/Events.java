@@ -2,6 +2,7 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
@@ -80,7 +81,7 @@ final class Events {
     var after = change.after();
     var event = event("node", before, after);
     labels(event, change.object().getSpec().getLabelsMap());
-    event.putAttributes("name", Lookup.name(change.object()));
+    event.putAttributes("name", NodeNames.of(change.object()));
     if (before != null && after != null) {
       var diff = new Diff<>(event, before, after);
       diff.add("state", node -> word(node.getStatus().getState(), "NODE_STATE_"));

@@ -47,14 +47,14 @@ public final class Lookup {
     }
     var named = new ArrayList<Node>();
     for (var node : state.nodes().values()) {
-      if (name(node).equalsIgnoreCase(ref)) {
+      if (NodeNames.of(node).equalsIgnoreCase(ref)) {
         named.add(node);
       }
     }
     if (named.isEmpty()) {
       return byPrefix(Kinds.NODE, ref, state.nodes(), node -> true);
     }
-    var exact = named.stream().filter(node -> name(node).equals(ref)).toList();
+    var exact = named.stream().filter(node -> NodeNames.of(node).equals(ref)).toList();
     return only(Kinds.NODE, ref, exact.isEmpty() ? named : exact);
   }
 
@@ -81,11 +81,6 @@ public final class Lookup {
       throw notFound("this manager has no cluster yet");
     }
     return cluster;
-  }
-
-  /// The name in the node's spec, or else its hostname.
-  public static String name(Node node) {
-    return NodeNames.of(node);
   }
 
   private static <M extends Message> M byPrefix(
@@ -121,7 +116,7 @@ public final class Lookup {
   }
 
   private static <M extends Message> String shown(Kind<M> kind, M found) {
-    var name = found instanceof Node node ? name(node) : kind.name(found);
+    var name = found instanceof Node node ? NodeNames.of(node) : kind.name(found);
     return name == null ? kind.id(found) : "%s (%s)".formatted(kind.id(found), name);
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.rpc.Rejection;
@@ -116,7 +117,7 @@ final class ObjectFilter {
         state.nodes().values(),
         node ->
             filters.prefix("id", node.getId())
-                && filters.prefixIgnoringCase("name", Lookup.name(node))
+                && filters.prefixIgnoringCase("name", NodeNames.of(node))
                 && filters.labels("label", node.getDescription().getEngine().getLabelsMap())
                 && filters.labels("node.label", node.getSpec().getLabelsMap())
                 && (roles.isEmpty() || roles.contains(node.getSpec().getRole()))

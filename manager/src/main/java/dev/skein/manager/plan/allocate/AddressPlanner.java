@@ -6,9 +6,9 @@ import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.model.Networks;
 import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Endpoint;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.Network;
@@ -16,7 +16,6 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.VirtualIp;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -152,7 +151,9 @@ public final class AddressPlanner implements Planner {
           if (!task.getStatus().getErr().equals(reason)) {
             plan.observe(
                 task,
-                status(TaskState.TASK_STATE_NEW, "waiting for an address").setErr(reason).build());
+                TaskFactory.status(TaskState.TASK_STATE_NEW, "waiting for an address", now)
+                    .setErr(reason)
+                    .build());
           }
         }
       }
@@ -163,16 +164,9 @@ public final class AddressPlanner implements Planner {
         plan.update(
             task.toBuilder()
                 .addAllAttachments(addresses.take(networkIds))
-                .setStatus(status(TaskState.TASK_STATE_PENDING, "pending task scheduling"))
+                .setStatus(TaskFactory.pending(now))
                 .build());
       }
-    }
-
-    private TaskStatus.Builder status(TaskState taskState, String message) {
-      return TaskStatus.newBuilder()
-          .setTimestamp(Times.timestamp(now))
-          .setState(taskState)
-          .setMessage(message);
     }
 
     void attachContainers(String nodeId) {

@@ -6,11 +6,10 @@ import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.LinkedHashSet;
@@ -98,13 +97,7 @@ public final class AllocatePlanner implements Planner {
           plan.goOn(Slot.of(task));
           return;
         }
-        plan.observe(
-            task,
-            TaskStatus.newBuilder()
-                .setTimestamp(Times.timestamp(now))
-                .setState(TaskState.TASK_STATE_PENDING)
-                .setMessage("pending task scheduling")
-                .build());
+        plan.observe(task, TaskFactory.pending(now).build());
       }
     }
   }
@@ -116,10 +109,7 @@ public final class AllocatePlanner implements Planner {
         if (!task.getStatus().getErr().equals(reason)) {
           plan.observe(
               task,
-              TaskStatus.newBuilder()
-                  .setTimestamp(Times.timestamp(now))
-                  .setState(TaskState.TASK_STATE_NEW)
-                  .setMessage("waiting for its published ports")
+              TaskFactory.status(TaskState.TASK_STATE_NEW, "waiting for its published ports", now)
                   .setErr(reason)
                   .build());
         }

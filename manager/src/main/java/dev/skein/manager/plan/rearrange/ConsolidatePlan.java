@@ -7,9 +7,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRemark;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -41,7 +39,7 @@ record ConsolidatePlan(List<Move> moves, List<String> emptied, List<NodeRemark> 
   private static final class Packing {
     private final ClusterState state;
     private final MoveBoard board;
-    private final List<Node> nodes = new ArrayList<>();
+    private final List<Node> nodes;
     private final Map<String, Double> load = new HashMap<>();
     private final Set<String> packed = new HashSet<>();
     private final Set<String> gone = new HashSet<>();
@@ -56,19 +54,11 @@ record ConsolidatePlan(List<Move> moves, List<String> emptied, List<NodeRemark> 
     Packing(ClusterState state) {
       this.state = state;
       this.board = new MoveBoard(state);
-      for (var node : state.nodes().values()) {
-        if (node.getStatus().getState() == NodeState.NODE_STATE_READY
-            && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
-          nodes.add(node);
-        }
-      }
+      this.nodes = Movable.usableNodes(state);
       for (var task : state.tasks().values()) {
         if (isThere(task)) {
           place(task.getServiceId(), task.getNodeId(), 1);
-          var node = state.node(task.getNodeId());
-          if (node != null) {
-            load.merge(node.getId(), share(task, node), Double::sum);
-          }
+          weigh(task, task.getNodeId(), 1);
         }
       }
     }
@@ -219,10 +209,7 @@ record ConsolidatePlan(List<Move> moves, List<String> emptied, List<NodeRemark> 
     }
 
     private String name(Task task) {
-      var service = state.service(task.getServiceId());
-      return (service == null ? task.getServiceId() : service.getSpec().getName())
-          + "."
-          + task.getSlot();
+      return Movable.name(state, task.getServiceId(), task.getSlot());
     }
   }
 }

@@ -6,11 +6,15 @@ import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.HashSet;
+import java.util.List;
 
 /// Decides which tasks may be moved: running replicas that are alone in their slot.
 final class Movable {
@@ -61,5 +65,20 @@ final class Movable {
         .setFromNodeId(task.getNodeId())
         .setToNodeId(toNodeId)
         .build();
+  }
+
+  /// The nodes that are ready and active.
+  static List<Node> usableNodes(ClusterState state) {
+    return state.nodes().values().stream()
+        .filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY)
+        .filter(
+            node -> node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+        .toList();
+  }
+
+  /// A replica's name for users, for example `web.3`.
+  static String name(ClusterState state, String serviceId, int slot) {
+    var service = state.service(serviceId);
+    return (service == null ? serviceId : service.getSpec().getName()) + "." + slot;
   }
 }

@@ -13,9 +13,6 @@ import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Move;
-import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Rearrangement;
 import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.RearrangementState;
@@ -187,10 +184,7 @@ public final class RearrangePlanner implements Planner {
     }
 
     private String name(Move move) {
-      var service = state.service(move.getServiceId());
-      return (service == null ? move.getServiceId() : service.getSpec().getName())
-          + "."
-          + move.getSlot();
+      return Movable.name(state, move.getServiceId(), move.getSlot());
     }
 
     /// A rearrangement's progress, derived from the tasks.
@@ -320,9 +314,9 @@ public final class RearrangePlanner implements Planner {
     void beginWhereNodesCame(Cluster cluster) {
       var last = Times.instant(cluster.getRearrangement().getStartedAt());
       var came = false;
-      for (var node : state.nodes().values()) {
+      for (var node : Movable.usableNodes(state)) {
         var since = Times.instant(node.getStatus().getSince());
-        if (isUsable(node) && since.isAfter(last)) {
+        if (since.isAfter(last)) {
           var settled = since.plus(SETTLED_AFTER);
           if (now.isBefore(settled)) {
             plan.wake(new DirtyKey.OfNode(node.getId()), settled);
@@ -345,11 +339,6 @@ public final class RearrangePlanner implements Planner {
                         now))
                 .build());
       }
-    }
-
-    private static boolean isUsable(Node node) {
-      return node.getStatus().getState() == NodeState.NODE_STATE_READY
-          && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
     }
   }
 }

@@ -5,8 +5,6 @@ import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
@@ -76,13 +74,7 @@ final class SpreadPlan {
 
   /// Evens out the number of tasks per node.
   private void evenOut() {
-    var nodes = new ArrayList<Node>();
-    for (var node : state.nodes().values()) {
-      if (node.getStatus().getState() == NodeState.NODE_STATE_READY
-          && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
-        nodes.add(node);
-      }
-    }
+    var nodes = Movable.usableNodes(state);
     while (moves.size() < MOVES_MAX && evenOutOnce(nodes)) {
       // Each call makes one move.
     }

@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.model.Cidr;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
-import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -123,7 +123,7 @@ public sealed interface Constraint {
   /// A constraint on the node's address.
   ///
   /// @param in whether the address must be in one of the blocks, or else in none of them
-  record OnAddress(boolean in, List<Block> blocks) implements Constraint {
+  record OnAddress(boolean in, List<Cidr> blocks) implements Constraint {
     public OnAddress {
       blocks = List.copyOf(blocks);
     }
@@ -132,25 +132,6 @@ public sealed interface Constraint {
     public boolean isSatisfiedBy(Node node) {
       var address = ConstraintParser.literalAddress(node.getStatus().getAddr());
       return (address != null && blocks.stream().anyMatch(block -> block.contains(address))) == in;
-    }
-  }
-
-  /// The addresses that agree with `network` in the first `prefixBits` bits.
-  record Block(InetAddress network, int prefixBits) {
-    boolean contains(InetAddress candidate) {
-      var wanted = network.getAddress();
-      var actual = candidate.getAddress();
-      if (wanted.length != actual.length) {
-        return false;
-      }
-      for (var bit = 0; bit < prefixBits; bit++) {
-        var mask = 0x80 >> (bit % Byte.SIZE);
-        var index = bit / Byte.SIZE;
-        if ((wanted[index] & mask) != (actual[index] & mask)) {
-          return false;
-        }
-      }
-      return true;
     }
   }
 }

@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.plan.schedule.Constraint.Block;
 import dev.skein.manager.plan.schedule.Constraint.OnAddress;
 import dev.skein.manager.plan.schedule.Constraint.OnLabel;
 import dev.skein.manager.plan.schedule.Constraint.OnProperty;
 import dev.skein.manager.plan.schedule.Constraint.Property;
+import dev.skein.model.Cidr;
 import dev.skein.model.LetterCase;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -139,7 +139,7 @@ final class ConstraintParser {
       return new OnLabel(true, label(key, ENGINE_LABELS.length()), in, folded(values));
     }
     if (lowered.equals("node.ip")) {
-      var blocks = new ArrayList<Block>(values.size());
+      var blocks = new ArrayList<Cidr>(values.size());
       for (var value : values) {
         blocks.add(block(value));
       }
@@ -176,7 +176,7 @@ final class ConstraintParser {
     return label;
   }
 
-  private Block block(Part value) throws ConstraintException {
+  private Cidr block(Part value) throws ConstraintException {
     var slash = value.text.indexOf('/');
     var host = slash < 0 ? value.text : value.text.substring(0, slash);
     var network = literalAddress(host);
@@ -185,14 +185,14 @@ final class ConstraintParser {
     }
     var bits = network.getAddress().length * Byte.SIZE;
     if (slash < 0) {
-      return new Block(network, bits);
+      return new Cidr(network, bits);
     }
     var prefix = value.text.substring(slash + 1);
     if (!prefix.matches("[0-9]{1,3}") || Integer.parseInt(prefix) > bits) {
       throw never(
           "has the invalid prefix length '" + prefix + "': use 0 to " + bits, value.at + slash + 1);
     }
-    return new Block(network, Integer.parseInt(prefix));
+    return new Cidr(network, Integer.parseInt(prefix));
   }
 
   /// Parses a literal address; null for anything else. Names are never looked up.

@@ -10,10 +10,10 @@ import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -104,10 +104,7 @@ public final class SchedulePlanner implements Planner {
       this.now = now;
       this.shares = new FairShare(PLACED_PER_ROUND, groups);
       this.assignedStatus =
-          TaskStatus.newBuilder()
-              .setTimestamp(Times.timestamp(now))
-              .setState(TaskState.TASK_STATE_ASSIGNED)
-              .setMessage("scheduler assigned task to node")
+          TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
               .build();
     }
 
@@ -264,14 +261,7 @@ public final class SchedulePlanner implements Planner {
 
     private void explain(Task task, String reason) {
       if (!task.getStatus().getErr().equals(reason)) {
-        plan.observe(
-            task,
-            TaskStatus.newBuilder()
-                .setTimestamp(Times.timestamp(now))
-                .setState(TaskState.TASK_STATE_PENDING)
-                .setMessage("pending task scheduling")
-                .setErr(reason)
-                .build());
+        plan.observe(task, TaskFactory.pending(now).setErr(reason).build());
       }
     }
   }

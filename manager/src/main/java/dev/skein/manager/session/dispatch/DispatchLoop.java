@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.rpc.Answer;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -202,9 +203,7 @@ public final class DispatchLoop implements AutoCloseable {
   }
 
   private long idleNanos() {
-    var a = core.wakeAt();
-    var b = listener.wakeAt();
-    var at = a == null || (b != null && b.isBefore(a)) ? b : a;
+    var at = Times.earlier(core.wakeAt(), listener.wakeAt());
     if (at == null) {
       return TimeUnit.SECONDS.toNanos(1);
     }

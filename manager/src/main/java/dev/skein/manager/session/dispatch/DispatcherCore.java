@@ -265,11 +265,6 @@ public final class DispatcherCore {
     return session == null ? null : session.key;
   }
 
-  /// The number of open sessions.
-  public int sessionCount() {
-    return sessions.all().size();
-  }
-
   // ---- Changes from the log
 
   private void taskChanged(ObjectChange<Task> change, Instant now) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
@@ -95,7 +96,7 @@ final class NodeWrites {
         continue;
       }
       if (now.isBefore(write.notBefore)) {
-        wakeAt = wakeAt == null || write.notBefore.isBefore(wakeAt) ? write.notBefore : wakeAt;
+        wakeAt = Times.earlier(wakeAt, write.notBefore);
         continue;
       }
       dirty.remove(id);

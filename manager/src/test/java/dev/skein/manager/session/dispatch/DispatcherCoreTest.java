@@ -845,7 +845,7 @@ final class DispatcherCoreTest {
     var again = world.open("n1");
 
     assertThat(statusOf(again).getCode()).isEqualTo(Status.Code.PERMISSION_DENIED);
-    assertThat(world.core().sessionCount()).isZero();
+    assertThat(world.core().sessionOf("n1")).isNull();
   }
 
   @Test

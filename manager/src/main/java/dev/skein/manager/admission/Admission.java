@@ -11,7 +11,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
-import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
@@ -24,6 +23,9 @@ import java.util.stream.Stream;
 
 /// Validates each mutation against a state, and returns the changes to propose. Thread-safe.
 public final class Admission {
+  private static final List<KindRules<?>> KINDS =
+      List.of(new NetworkAdmission(), ConfigAdmission.CONFIGS, ConfigAdmission.SECRETS);
+
   private final ServiceAdmission services;
   private final NodeAdmission nodes;
   private final ClusterAdmission cluster;
@@ -130,23 +132,42 @@ public final class Admission {
       case Mutation.RemoveService(var request) -> services.remove(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
-      case Mutation.CreateObject(var request, var id) when request.getObject().hasNetwork() ->
-          NetworkAdmission.create(state, request.getObject().getNetwork().getSpec(), id);
-      case Mutation.RemoveObject(var request)
-          when request.getKind() == ObjectKind.OBJECT_KIND_NETWORK ->
-          NetworkAdmission.remove(state, request.getRef());
       case Mutation.UpdateCluster(var request, var now) -> cluster.update(state, request, now);
       case Mutation.CreateObject(var request, var id) ->
-          admissionOf(request.getObject()).create(state, request, id);
+          create(rules(request.getObject()), state, request.getObject(), id);
       case Mutation.UpdateObject update ->
-          admissionOf(update.request().getObject()).update(state, update);
+          rules(update.request().getObject()).update(state, update);
       case Mutation.RemoveObject(var request) ->
-          ConfigAdmission.of(request.getKindValue()).remove(state, request.getRef());
+          rules(request.getKindValue()).remove(state, request.getRef());
     };
   }
 
-  private static ConfigAdmission admissionOf(Object object) throws Rejection {
-    return ConfigAdmission.of(object.getObjectCase().getNumber());
+  private static KindRules<?> rules(Object object) throws Rejection {
+    return rules(object.getObjectCase().getNumber());
+  }
+
+  private static KindRules<?> rules(int kind) throws Rejection {
+    for (var rules : KINDS) {
+      if (rules.kind().number() == kind) {
+        return rules;
+      }
+    }
+    throw Rejection.invalid("objects of kind %d have calls of their own", kind);
+  }
+
+  private static <M extends Message> Admitted create(
+      KindRules<M> rules, ClusterState state, Object object, String id) throws Rejection {
+    var kind = rules.kind();
+    var admitted = rules.create(state, kind.in(object), id);
+    var name = kind.name(kind.in(admitted.changes().getFirst().getCreate()));
+    if (name != null && state.byName(kind, name) != null) {
+      throw Rejection.alreadyExists("%s %s already exists", kind, name);
+    }
+    if (state.objects(kind).size() >= kind.limit()) {
+      throw Rejection.exhausted(
+          "the cluster has its limit of %d %ss: remove some first", kind.limit(), kind);
+    }
+    return admitted;
   }
 
   /// Refuses a request based on an outdated spec. Changes to other parts of the object don't

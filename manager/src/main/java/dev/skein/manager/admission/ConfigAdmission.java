@@ -1,6 +1,5 @@
 package dev.skein.manager.admission;
 
-import static dev.skein.manager.rpc.Rejection.alreadyExists;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
@@ -12,7 +11,6 @@ import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
-import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ChangeSets;
@@ -34,7 +32,7 @@ import java.util.stream.Stream;
 
 /// Validates changes to configs or to secrets. Other data makes a new version: an object with its
 /// own id that takes over the name. Services refer to ids, so a rollback gets the former data.
-final class ConfigAdmission {
+final class ConfigAdmission implements KindRules<Config> {
   // The sizes are SwarmKit's.
   static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, 1_000 << 10);
   static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, 500 << 10);
@@ -58,23 +56,14 @@ final class ConfigAdmission {
     this.dataBytes = dataBytes;
   }
 
-  /// The admission of a kind, by its number.
-  static ConfigAdmission of(int kind) throws Rejection {
-    for (var each : List.of(CONFIGS, SECRETS)) {
-      if (each.kind.number() == kind) {
-        return each;
-      }
-    }
-    throw invalid("objects of kind %d have calls of their own", kind);
+  @Override
+  public Kind<Config> kind() {
+    return kind;
   }
 
-  Admitted create(ClusterState state, CreateObjectRequest request, String id) throws Rejection {
-    var spec = kind.in(request.getObject()).getSpec();
-    var creation = creation(state, spec, id);
-    if (state.byName(kind, spec.getName()) != null) {
-      throw alreadyExists("%s %s already exists", kind, spec.getName());
-    }
-    return Admitted.of(id, creation);
+  @Override
+  public Admitted create(ClusterState state, Config asked, String id) throws Rejection {
+    return Admitted.of(id, creation(state, asked.getSpec(), id));
   }
 
   private Change creation(ClusterState state, ConfigSpec spec, String id) throws Rejection {
@@ -126,7 +115,8 @@ final class ConfigAdmission {
   }
 
   /// Changes the labels, or makes a new version. A spec without data keeps the data.
-  Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
+  @Override
+  public Admitted update(ClusterState state, Mutation.UpdateObject update) throws Rejection {
     var config = latest(state, update.request().getRef());
     var asked = kind.in(update.request().getObject());
     var version = config.getVersion();
@@ -173,7 +163,8 @@ final class ConfigAdmission {
   }
 
   /// Removes all versions. An update under way may still roll back to them.
-  Admitted remove(ClusterState state, String ref) throws Rejection {
+  @Override
+  public Admitted remove(ClusterState state, String ref) throws Rejection {
     var config = latest(state, ref);
     if (sealsBackups(state, config.getSpec())) {
       throw invalid("secret '%s' is in use by the scheduled backups", config.getSpec().getName());

@@ -24,8 +24,8 @@ import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
-import dev.skein.state.Limits;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -37,7 +37,7 @@ import java.util.stream.Stream;
 
 /// Validates the creation and removal of networks, and gives a new one its subnets and VXLAN id.
 /// The state refuses two networks that were given the same; the later one is then admitted again.
-final class NetworkAdmission {
+final class NetworkAdmission implements KindRules<Network> {
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}");
   private static final Set<String> OPTIONS = Set.of(Networks.ENCRYPTED_OPTION, Networks.MTU_OPTION);
   private static final int SPEC_BYTES = 16 << 10;
@@ -49,9 +49,14 @@ final class NetworkAdmission {
 
   private static final int MTU_MAX = 65_535;
 
-  private NetworkAdmission() {}
+  @Override
+  public Kind<Network> kind() {
+    return Kinds.NETWORK;
+  }
 
-  static Admitted create(ClusterState state, NetworkSpec spec, String id) throws Rejection {
+  @Override
+  public Admitted create(ClusterState state, Network asked, String id) throws Rejection {
+    var spec = asked.getSpec();
     check(spec);
     checkName(state, spec);
     if (spec.getIngress()) {
@@ -59,10 +64,6 @@ final class NetworkAdmission {
     }
     if (Networks.isEncrypted(spec)) {
       checkEncryption(state, spec);
-    }
-    if (state.objects(Kinds.NETWORK).size() >= Limits.NETWORKS) {
-      throw exhausted(
-          "the cluster has its limit of %d networks: remove some first", Limits.NETWORKS);
     }
     var network = Network.newBuilder().setId(id).setSpec(spec).setVni(vni(state, id));
     network.getSpecBuilder().setDriver(Networks.OVERLAY).clearIpam();
@@ -115,7 +116,8 @@ final class NetworkAdmission {
         .flatMap(address -> NumericAddress.parse(address).stream());
   }
 
-  static Admitted remove(ClusterState state, String ref) throws Rejection {
+  @Override
+  public Admitted remove(ClusterState state, String ref) throws Rejection {
     var network = Lookup.network(state, ref);
     var id = network.getId();
     if (Networks.isLocal(id)) {

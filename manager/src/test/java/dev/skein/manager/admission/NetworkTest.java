@@ -142,11 +142,18 @@ class NetworkTest {
         node -> node.setDescription(node.getDescription().toBuilder().setDataPathAddr("fd00::7")));
 
     var covering = spec("a", "10.8.0.0/16", "10.9.0.0/24", "fd00::/64").build();
-    assertThat(NetworkAdmission.create(world.state(), covering, "id").warnings())
+    assertThat(
+            new NetworkAdmission()
+                .create(world.state(), Network.newBuilder().setSpec(covering).build(), "id")
+                .warnings())
         .satisfiesExactly(
             first -> assertThat(first).contains("10.8.0.0/16 contains the address of node", "n1"),
             second -> assertThat(second).contains("fd00::/64 contains the address of node", "n2"));
-    assertThat(NetworkAdmission.create(world.state(), spec("b").build(), "id").warnings())
+    assertThat(
+            new NetworkAdmission()
+                .create(
+                    world.state(), Network.newBuilder().setSpec(spec("b").build()).build(), "id")
+                .warnings())
         .isEmpty();
   }
 
@@ -317,7 +324,10 @@ class NetworkTest {
     assertThatThrownBy(() -> service(published)).hasMessageContaining("needs ingress network");
     var chosen =
         spec("mesh", "10.1.0.0/24").setIngress(true).putOptions(Networks.MTU_OPTION, "1400");
-    assertThat(NetworkAdmission.create(world.state(), chosen.build(), "id").warnings())
+    assertThat(
+            new NetworkAdmission()
+                .create(world.state(), Network.newBuilder().setSpec(chosen.build()).build(), "id")
+                .warnings())
         .singleElement()
         .asString()
         .contains("only reserved");

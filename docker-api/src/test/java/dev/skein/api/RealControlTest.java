@@ -200,10 +200,14 @@ class RealControlTest {
       var read = client.get("/services/web");
       assertThat(versionOf(read)).isEqualTo(created);
       assertThat(index(read)).isGreaterThanOrEqualTo(created);
+      assertThat(client.get("/services").json().getAsJsonArray()).containsExactly(read.json());
       var updated = index(client.request("POST", "/services/web/update?version=" + created, spec));
       assertThat(updated).isGreaterThan(index(read));
       assertThat(versionOf(client.get("/services/web"))).isEqualTo(updated);
-      assertThat(index(client.get("/services"))).isGreaterThanOrEqualTo(updated);
+      var listed = client.get("/services");
+      assertThat(index(listed)).isGreaterThanOrEqualTo(updated);
+      assertThat(listed.headers()).containsEntry("content-type", "application/json");
+      assertThat(listed.body()).contains("\"Version\":{\"Index\":" + updated + "}");
       assertThat(index(client.request("DELETE", "/services/web", ""))).isGreaterThan(updated);
       assertThat(client.get("/services/web").headers()).doesNotContainKey("x-skein-index");
     }

@@ -74,6 +74,11 @@ public sealed interface Response {
     return new Json(200, body);
   }
 
+  /// A JSON document that is already written.
+  static Response json(String body) {
+    return new Text(200, body, Map.of("content-type", "application/json"));
+  }
+
   /// An error in Docker's format.
   static Response error(int status, String message) {
     var json = new JsonObject();

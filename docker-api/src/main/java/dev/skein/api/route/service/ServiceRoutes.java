@@ -6,7 +6,6 @@ import static dev.skein.api.operation.Access.INSPECT;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
@@ -48,7 +47,7 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
     return List.of(
         operation("GET /services?filters&status", "service.list", INSPECT)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
-            .answers(Reply.views(Service.class), this::list),
+            .answers(Reply.views(Service.class), new ServiceList(control, node)::handle),
         operation("POST /services/create", "service.create", DEPLOY)
             .takes(ServiceSpec.class, ServiceRoutes::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
@@ -69,20 +68,6 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
             .answers(ExplainServiceResponse.class, request -> explain(request.parameter("id"))),
         new LogStream(control, ObjectKind.OBJECT_KIND_SERVICE)
             .declared("/services/{id}/logs", "service.logs"));
-  }
-
-  private Response list(ApiRequest<?> request) throws StatusException, InterruptedException {
-    var withStatus = request.flag("status");
-    var found = control.list(ObjectKind.OBJECT_KIND_SERVICE, request.filters(), withStatus);
-    var discovery = new Discovery(request, control, node);
-    var services = new JsonArray();
-    for (var i = 0; i < found.getObjectsCount(); i++) {
-      services.add(
-          Views.service(
-              discovery.service(found.getObjects(i).getService()),
-              withStatus ? found.getServiceStatuses(i) : null));
-    }
-    return Response.json(services).at(found.getIndex());
   }
 
   private Response inspect(ApiRequest<?> request) throws StatusException, InterruptedException {

@@ -1,16 +1,22 @@
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 
-/// Prints the licences of the bundled libraries, and the licence and notice files in their jars.
+/// Prints Skein's own jars, the licences of the bundled libraries, and the licence and notice files
+/// in their jars.
 ///
 /// Usage: `Notices BILL_OF_MATERIALS JAR_DIRECTORY`, with Gson on the class path.
 void main(String[] args) throws IOException {
-  IO.println("Skein includes an OpenJDK runtime (see runtime/legal) and these libraries.");
-  IO.println("The class files of picocli and Bouncy Castle are repackaged for a faster start.\n");
   var bill = JsonParser.parseString(Files.readString(Path.of(args[0]))).getAsJsonObject();
-  for (var component : bill.getAsJsonArray("components")) {
-    printLicence(component.getAsJsonObject());
-  }
+  var byOwnership =
+      bill.getAsJsonArray("components").asList().stream()
+          .map(JsonElement::getAsJsonObject)
+          .collect(Collectors.partitioningBy(this::isOwn));
+  IO.println("These jars are Skein's own, under the licence in the file LICENSE.");
+  byOwnership.get(true).forEach(own -> IO.println("    " + own.get("name").getAsString()));
+  IO.println("\nSkein includes an OpenJDK runtime (see runtime/legal) and these libraries.");
+  IO.println("The class files of picocli and Bouncy Castle are repackaged for a faster start.\n");
+  byOwnership.get(false).forEach(this::printLicence);
   var printed = new HashSet<String>();
   try (var jars = Files.list(Path.of(args[1]))) {
     for (var jar : jars.sorted().toList()) {
@@ -19,14 +25,16 @@ void main(String[] args) throws IOException {
   }
 }
 
+boolean isOwn(JsonObject component) {
+  return component.get("group").getAsString().equals("dev.skein");
+}
+
 void printLicence(JsonObject library) {
-  if (!library.get("group").getAsString().equals("dev.skein")) {
-    IO.println(library.get("purl").getAsString());
-    for (var choice : library.getAsJsonArray("licenses")) {
-      var licence = choice.getAsJsonObject();
-      var named = licence.has("license") ? licence.getAsJsonObject("license") : licence;
-      named.asMap().values().forEach(value -> IO.println("    " + value.getAsString()));
-    }
+  IO.println(library.get("purl").getAsString());
+  for (var choice : library.getAsJsonArray("licenses")) {
+    var licence = choice.getAsJsonObject();
+    var named = licence.has("license") ? licence.getAsJsonObject("license") : licence;
+    named.asMap().values().forEach(value -> IO.println("    " + value.getAsString()));
   }
 }
 

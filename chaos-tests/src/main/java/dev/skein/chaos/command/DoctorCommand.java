@@ -1,13 +1,12 @@
 package dev.skein.chaos.command;
 
 import dev.skein.chaos.fault.Catalogue;
-import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.Need;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Member;
 import dev.skein.chaos.lab.Tracer;
 import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -58,8 +57,10 @@ final class DoctorCommand {
                     .unsupported(cluster)
                     .ifPresentOrElse(
                         why ->
-                            missing.computeIfAbsent(why, key -> new ArrayList<>()).add(name(fault)),
-                        () -> supported.add(name(fault)));
+                            missing
+                                .computeIfAbsent(why, key -> new ArrayList<>())
+                                .add(fault.name()),
+                        () -> supported.add(fault.name()));
               }
               context.println("  possible: " + String.join(", ", supported));
               missing.forEach(
@@ -73,17 +74,13 @@ final class DoctorCommand {
             });
   }
 
-  private static String name(Fault fault) {
-    return fault.name();
-  }
-
   private static void machine(CommandContext context) throws IOException {
     var lines = new ArrayList<String>();
     lines.add(line("isolated nodes (a network and a disk for each)", Isolation.missing()));
-    lines.add(line("network cuts, loss, resets", tool("nft", "--version", "nftables")));
-    lines.add(line("slow networks", tool("tc", "-V", "iproute2")));
+    lines.add(line("network cuts, loss, resets", Need.tool("nft", "--version", "nftables")));
+    lines.add(line("slow networks", Need.tool("tc", "-V", "iproute2")));
     lines.add(line("delayed packets", DelayLine.missing()));
-    lines.add(line("failing fsync", tool("strace", "-V", "strace").or(Tracer::missing)));
+    lines.add(line("failing fsync", Need.tool("strace", "-V", "strace").or(Tracer::missing)));
     lines.add(
         line(
             "wrong clocks",
@@ -96,11 +93,5 @@ final class DoctorCommand {
 
   private static String line(String what, Optional<String> missing) {
     return "  %s\t%s".formatted(what, missing.orElse("yes"));
-  }
-
-  private static Optional<String> tool(String name, String probe, String pack) {
-    return SystemCommand.succeeds(name, probe)
-        ? Optional.empty()
-        : Optional.of("%s is missing: apt-get install %s".formatted(name, pack));
   }
 }

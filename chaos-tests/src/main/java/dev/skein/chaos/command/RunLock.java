@@ -1,5 +1,6 @@
 package dev.skein.chaos.command;
 
+import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
@@ -7,9 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /// Allows one experiment at a time: a file in the lab's directory names its process.
 record RunLock(Path file) implements AutoCloseable {
@@ -47,13 +45,8 @@ record RunLock(Path file) implements AutoCloseable {
       return false;
     }
     process.get().destroy();
-    try {
-      process.get().onExit().get(within.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (ExecutionException | TimeoutException e) {
-      // The caller ends its dead-man processes next.
-    }
+    // If it goes on, the caller ends its dead-man processes next.
+    DevNode.awaitEnd(process.get(), within);
     return true;
   }
 

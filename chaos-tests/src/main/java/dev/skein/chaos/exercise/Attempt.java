@@ -105,16 +105,11 @@ public final class Attempt {
     write(BEGUN, GSON.toJson(begun));
   }
 
-  /// The exercise that was started and not yet submitted.
-  public Optional<Begun> begun() throws IOException {
-    return read(BEGUN, Begun.class);
-  }
-
   /// The current exercise.
   ///
   /// @throws FailureException if there is none
   public Begun require() throws IOException {
-    return begun()
+    return read(BEGUN, Begun.class)
         .orElseThrow(
             () ->
                 new FailureException(

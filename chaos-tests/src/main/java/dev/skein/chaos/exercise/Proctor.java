@@ -8,7 +8,6 @@ import dev.skein.cli.framework.Interrupts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -143,7 +142,7 @@ public final class Proctor {
     var solved =
         !troubled || !unmet.isEmpty()
             ? 0
-            : seen.solvedMillis() > 0 ? seen.solvedMillis() : now().toEpochMilli();
+            : seen.solvedMillis() > 0 ? seen.solvedMillis() : wall.millis();
     // Ignore failed requests to the affected machine, which the participant can't repair.
     var requests =
         mesh.since(strikeNanos).stream()
@@ -168,10 +167,6 @@ public final class Proctor {
             replicas(),
             failure);
     attempt.seen(seen);
-  }
-
-  private Instant now() {
-    return wall.instant();
   }
 
   private List<String> unmet() {

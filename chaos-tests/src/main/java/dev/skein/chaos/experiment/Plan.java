@@ -29,16 +29,6 @@ public record Plan(List<Entry> entries, List<String> refusals) {
   public record Member(
       String name, boolean manager, Optional<String> forbidden, Optional<String> hurt) {
 
-    /// A healthy node.
-    public Member(String name, boolean manager, Optional<String> forbidden) {
-      this(name, manager, forbidden, Optional.empty());
-    }
-
-    /// A healthy node that allows faults.
-    public Member(String name, boolean manager) {
-      this(name, manager, Optional.empty());
-    }
-
     private boolean isAllowed() {
       return forbidden.isEmpty();
     }

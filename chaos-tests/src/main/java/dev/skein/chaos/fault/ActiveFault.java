@@ -4,6 +4,7 @@ import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.Cluster;
+import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessStamp;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,9 +14,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /// A fault in force in a cluster, whichever process injected it. Each has a file in the cluster's
 /// directory. Its dead-man process removes the file after undoing the fault.
@@ -38,21 +36,13 @@ public record ActiveFault(
     /// Undoes the fault, and returns when that is done.
     ///
     /// @return whether it was done in time
-    public boolean end(Duration within) {
+    public boolean end(Duration within) throws IOException {
       // End only the shell's wait: it then undoes the fault, which must not be disturbed.
       deadman
           .children()
           .filter(child -> child.info().command().filter(it -> it.endsWith("/timeout")).isPresent())
           .forEach(ProcessHandle::destroy);
-      try {
-        deadman.onExit().get(within.toMillis(), TimeUnit.MILLISECONDS);
-        return true;
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return false;
-      } catch (ExecutionException | TimeoutException e) {
-        return false;
-      }
+      return DevNode.awaitEnd(deadman, within);
     }
   }
 

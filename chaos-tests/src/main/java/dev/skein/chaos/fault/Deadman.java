@@ -42,7 +42,7 @@ final class Deadman {
       throws IOException {
     var commands =
         undo.stream()
-            .map(words -> words.stream().map(Deadman::quoted).collect(Collectors.joining(" ")))
+            .map(words -> words.stream().map(Detached::quoted).collect(Collectors.joining(" ")))
             .collect(Collectors.joining("\n"));
     // `head` waits for a line or the end of the input, `timeout` for the time.
     var script =
@@ -54,7 +54,7 @@ final class Deadman {
         fi
         rm -f %s
         """
-            .formatted(Math.max(1, after.toSeconds()), commands, quoted(file.toString()));
+            .formatted(Math.max(1, after.toSeconds()), commands, Detached.quoted(file.toString()));
     var builder =
         new ProcessBuilder(Detached.shell(script))
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -65,10 +65,6 @@ final class Deadman {
     var process = builder.start();
     inForce.write(file, process.toHandle());
     return new Deadman(process);
-  }
-
-  private static String quoted(String word) {
-    return "'" + word.replace("'", "'\\''") + "'";
   }
 
   /// Undoes the fault now, and returns when that is done.

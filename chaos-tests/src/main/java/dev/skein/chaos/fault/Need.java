@@ -59,7 +59,8 @@ public enum Need {
     return present ? Optional.empty() : Optional.of(problem);
   }
 
-  private static Optional<String> tool(String name, String probe, String pack) {
+  /// Why a program can't be used, with the package that has it; empty if it can.
+  public static Optional<String> tool(String name, String probe, String pack) {
     return SystemCommand.succeeds(name, probe)
         ? Optional.empty()
         : Optional.of("%s is missing: apt-get install %s".formatted(name, pack));

@@ -124,24 +124,20 @@ final class NetworkFaults {
   private static String addresses(Site site) throws IOException {
     var peers = site.text("peers");
     var named = List.of(peers.split(",", -1));
-    var addresses = addresses(site, peers, named);
+    var addresses =
+        site.others().stream()
+            .filter(
+                other ->
+                    peers.equals("all")
+                        || peers.equals(other.isManager() ? "managers" : "workers")
+                        || named.contains(other.name()))
+            .map(Member::address)
+            .collect(Collectors.joining(", "));
     if (addresses.isEmpty()) {
       throw new NotNowException(
           "%s has no other node that is one of \"%s\"".formatted(site.machine().name(), peers));
     }
     return addresses;
-  }
-
-  private static String addresses(Site site, String peers, List<String> named) {
-    return site.others().stream()
-        .filter(
-            other ->
-                peers.equals("all")
-                    || (peers.equals("managers") && other.isManager())
-                    || (peers.equals("workers") && !other.isManager())
-                    || named.contains(other.name()))
-        .map(Member::address)
-        .collect(Collectors.joining(", "));
   }
 
   /// Adds a rule in a table of its own. Its `%s` becomes `saddr` or `daddr`, by direction.

@@ -9,10 +9,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /// A cluster reached through the API of some of its managers; it may be in real use. Faults are
 /// allowed only on nodes with a certain label, and services created here have names of their own.
@@ -44,19 +44,19 @@ public record HostCluster(
         ids.add(Json.text(client.object("/info"), "Swarm.NodeID"));
       }
     }
-    List<JsonElement> listed = new ArrayList<>();
+    List<JsonElement> listed;
     try (var client = hosts.getFirst().client(ANSWER_SECONDS)) {
-      client.list("/nodes").forEach(listed::add);
+      listed = client.list("/nodes").asList();
     }
     var nodes = new ArrayList<HostNode>();
-    var twice = twice(listed);
+    var byName = listed.stream().collect(Collectors.groupingBy(HostCluster::hostname));
     for (var node : listed) {
       var id = Json.text(node, "ID");
       var name = hostname(node);
       nodes.add(
           new HostNode(
               id,
-              twice.contains(name) ? id : name,
+              byName.getOrDefault(name, List.of()).size() > 1 ? id : name,
               Json.text(node, "Status.Addr"),
               isManager(node),
               forbidden(node, label, Set.copyOf(ids))));
@@ -83,17 +83,6 @@ public record HostCluster(
   /// The cluster as described to a process on one of its nodes, which can't ask the managers.
   public static HostCluster told(List<? extends Member> nodes, Path directory) {
     return new HostCluster(List.of(), nodes, "chaos-", directory, "skein");
-  }
-
-  private static Set<String> twice(List<JsonElement> nodes) {
-    var seen = new HashSet<String>();
-    var twice = new HashSet<String>();
-    for (var node : nodes) {
-      if (!seen.add(hostname(node))) {
-        twice.add(hostname(node));
-      }
-    }
-    return twice;
   }
 
   private static String hostname(JsonElement node) {

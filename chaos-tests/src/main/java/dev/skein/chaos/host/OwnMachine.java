@@ -3,7 +3,6 @@ package dev.skein.chaos.host;
 import dev.skein.chaos.lab.Detached;
 import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
-import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.cli.framework.RealTime;
@@ -19,9 +18,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
 /// The node on which this process runs as a task: its daemon, and all its tasks but this one.
@@ -33,7 +29,6 @@ public final class OwnMachine implements Machine {
 
   private static final String DIRECTORY = "chaos";
   private static final String START = "SKEIN_CHAOS_START";
-  private static final int END_SECONDS = 20;
   private static final long START_LIMIT_NANOS = Duration.ofSeconds(30).toNanos();
   private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(50).toNanos();
 
@@ -74,26 +69,22 @@ public final class OwnMachine implements Machine {
   private static String script(long pid) throws IOException {
     var process = Path.of("/proc", Long.toString(pid));
     var words = new ArrayList<>(List.of("exec", "env", "-i"));
-    strings(process.resolve("environ")).forEach(word -> words.add(quoted(word)));
+    strings(process.resolve("environ")).forEach(word -> words.add(Detached.quoted(word)));
     words.addAll(List.of("setsid", "--fork"));
-    strings(process.resolve("cmdline")).forEach(word -> words.add(quoted(word)));
+    strings(process.resolve("cmdline")).forEach(word -> words.add(Detached.quoted(word)));
     var output = Files.readSymbolicLink(process.resolve("fd/1"));
     var log = Files.isRegularFile(output) ? output.toString() : "/dev/null";
     return "cd %s\n%s </dev/null >>%s 2>&1\n"
         .formatted(
-            quoted(Files.readSymbolicLink(process.resolve("cwd")).toString()),
+            Detached.quoted(Files.readSymbolicLink(process.resolve("cwd")).toString()),
             String.join(" ", words),
-            quoted(log));
+            Detached.quoted(log));
   }
 
   private static List<String> strings(Path file) throws IOException {
     var text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
     var strings = List.of(text.split("\0", -1));
     return strings.subList(0, strings.size() - 1);
-  }
-
-  private static String quoted(String word) {
-    return "'" + word.replace("'", "'\\''") + "'";
   }
 
   /// The directory for data of experiments on this node.
@@ -116,13 +107,9 @@ public final class OwnMachine implements Machine {
     return false;
   }
 
-  private Optional<ProcessHandle> daemon() throws IOException {
-    return DaemonProcess.of(data);
-  }
-
   @Override
-  public boolean isRunning() throws IOException {
-    return daemon().isPresent();
+  public Optional<ProcessHandle> daemon() throws IOException {
+    return DaemonProcess.of(data);
   }
 
   @Override
@@ -131,47 +118,8 @@ public final class OwnMachine implements Machine {
   }
 
   @Override
-  public List<Long> processes() throws IOException {
-    var pids = new ArrayList<Long>();
-    daemon().map(ProcessHandle::pid).ifPresent(pids::add);
-    pids.addAll(taskProcesses());
-    return pids;
-  }
-
-  @Override
   public List<Long> taskProcesses() throws IOException {
     return TaskProcesses.of(data, task);
-  }
-
-  @Override
-  public void kill() throws IOException {
-    kill(List.of());
-  }
-
-  @Override
-  public void crash() throws IOException {
-    kill(taskProcesses());
-  }
-
-  private void kill(List<Long> tasks) throws IOException {
-    var daemon = daemon();
-    var all = new ArrayList<>(tasks);
-    daemon.map(ProcessHandle::pid).ifPresent(all::add);
-    DevNode.signal("KILL", all);
-    if (daemon.isPresent()) {
-      awaitEnd(daemon.get());
-    }
-  }
-
-  private void awaitEnd(ProcessHandle daemon) throws IOException {
-    try {
-      daemon.onExit().get(END_SECONDS, TimeUnit.SECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
-    } catch (ExecutionException | TimeoutException e) {
-      throw new IOException("the daemon of %s does not end".formatted(name), e);
-    }
   }
 
   /// A service manager may be faster. That does no harm: a second daemon on a directory refuses to
@@ -205,11 +153,6 @@ public final class OwnMachine implements Machine {
   @Override
   public Map<String, String> startEnvironment() {
     return Map.of(START, start);
-  }
-
-  @Override
-  public void pause() throws IOException {
-    DevNode.signal("STOP", processes());
   }
 
   @Override

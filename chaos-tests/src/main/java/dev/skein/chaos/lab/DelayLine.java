@@ -2,16 +2,14 @@ package dev.skein.chaos.lab;
 
 import dev.skein.chaos.lab.FramePort.Readiness;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.SplittableRandom;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
@@ -77,28 +75,13 @@ public final class DelayLine implements AutoCloseable {
       Duration jitter,
       RandomGenerator random)
       throws IOException {
-    var opened = new CompletableFuture<DelayLine>();
-    // A separate thread, which stays in that namespace until it ends.
-    Thread.ofPlatform()
-        .name("delay-open")
-        .start(
-            () -> {
-              try {
-                NetworkNamespace.enter(namespace);
-                opened.complete(openHere(link, tap, delay, jitter, random));
-              } catch (IOException | RuntimeException | Error e) {
-                opened.completeExceptionally(e);
-              }
-            });
     try {
-      var line = opened.join();
+      var line = new Namespace(namespace).call(() -> openHere(link, tap, delay, jitter, random));
       line.threads.forEach(Thread::start);
       return line;
-    } catch (CompletionException e) {
+    } catch (IOException | RuntimeException e) {
       throw new IOException(
-          "packets of %s can't be delayed: %s"
-              .formatted(link, Objects.requireNonNull(e.getCause()).getMessage()),
-          e);
+          "packets of %s can't be delayed: %s".formatted(link, e.getMessage()), e);
     }
   }
 

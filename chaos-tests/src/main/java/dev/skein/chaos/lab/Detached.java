@@ -39,4 +39,9 @@ public final class Detached {
         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
         .start();
   }
+
+  /// A word in quotes that protect it from the shell.
+  public static String quoted(String word) {
+    return "'" + word.replace("'", "'\\''") + "'";
+  }
 }

@@ -13,17 +13,8 @@ final class HeldFrames {
   /// Maximum size of all held frames, in bytes.
   static final int BYTES_MAX = 64 << 20;
 
-  private static final class Held {
-    private final long due;
-    private final long number;
-    private final byte[] frame;
-
-    private Held(long due, long number, byte[] frame) {
-      this.due = due;
-      this.number = number;
-      this.frame = frame;
-    }
-  }
+  @SuppressWarnings("ArrayRecordComponent") // Frames are never compared.
+  private record Held(long due, long number, byte[] frame) {}
 
   private final PriorityQueue<Held> frames =
       new PriorityQueue<>(

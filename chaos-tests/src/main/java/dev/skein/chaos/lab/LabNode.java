@@ -14,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
 
 /// A node of a lab: a machine with a daemon. All state is on its disk. Thread-safe.
 public final class LabNode implements Machine {
@@ -75,19 +77,28 @@ public final class LabNode implements Machine {
     return new EngineClient(new Endpoint.Unix(node.socket().toString()), null, seconds);
   }
 
-  /// Whether the daemon's process exists, paused or not.
   @Override
-  public boolean isRunning() throws IOException {
-    return node.process().isPresent();
+  public Optional<ProcessHandle> daemon() throws IOException {
+    return node.process();
   }
 
-  /// The daemon's process id.
-  ///
-  /// @throws IOException if the daemon does not run
-  long daemon() throws IOException {
-    return node.process()
-        .map(ProcessHandle::pid)
-        .orElseThrow(() -> new IOException("the daemon of " + name() + " does not run"));
+  /// Whether a file in `/proc` passes a test for each thread of the daemon; true without a daemon.
+  boolean everyThread(String file, Predicate<String> test) throws IOException {
+    var daemon = daemon();
+    if (daemon.isEmpty()) {
+      return true;
+    }
+    try (var threads = Files.newDirectoryStream(Path.of("/proc/" + daemon.get().pid(), "task"))) {
+      for (var thread : threads) {
+        if (!test.test(Files.readString(thread.resolve(file)))) {
+          return false;
+        }
+      }
+      return true;
+    } catch (IOException | DirectoryIteratorException e) {
+      // A thread or the process has ended meanwhile.
+      return false;
+    }
   }
 
   /// Whether the daemon answers.
@@ -95,40 +106,10 @@ public final class LabNode implements Machine {
     return DevCluster.answers(node);
   }
 
-  /// The processes of the daemon and its tasks.
-  @Override
-  public List<Long> processes() throws IOException {
-    var pids = new ArrayList<Long>();
-    node.process().map(ProcessHandle::pid).ifPresent(pids::add);
-    pids.addAll(TaskProcesses.of(node.data()));
-    return pids;
-  }
-
   /// The processes of the node's tasks.
   @Override
   public List<Long> taskProcesses() throws IOException {
     return TaskProcesses.of(node.data());
-  }
-
-  /// Kills the daemon; its tasks continue.
-  @Override
-  public void kill() throws IOException {
-    lab.note("kill " + name());
-    node.signalDaemon("KILL");
-    awaitEnd();
-  }
-
-  /// Kills the daemon and all tasks at once, like a power failure, except that writes without fsync
-  /// survive.
-  @Override
-  public void crash() throws IOException {
-    lab.note("crash " + name());
-    node.signalAll("KILL");
-    awaitEnd();
-  }
-
-  private void awaitEnd() throws IOException {
-    lab.cluster().await(STOP_SECONDS, name() + " does not end", () -> !isRunning());
   }
 
   /// Starts the daemon and waits until it answers. Does nothing if the daemon runs.
@@ -163,13 +144,6 @@ public final class LabNode implements Machine {
     node.start(lab.launcher(this));
   }
 
-  /// Freezes the daemon and all tasks.
-  @Override
-  public void pause() throws IOException {
-    lab.note("pause " + name());
-    node.signalAll("STOP");
-  }
-
   /// An action on a node.
   @FunctionalInterface
   public interface Intervention {
@@ -195,21 +169,7 @@ public final class LabNode implements Machine {
 
   /// Whether all threads of the daemon have stopped. A system call under way delays that.
   private boolean isHeld() throws IOException {
-    if (!isRunning()) {
-      return true;
-    }
-    try (var threads = Files.newDirectoryStream(Path.of("/proc/%d/task".formatted(daemon())))) {
-      for (var thread : threads) {
-        var stat = Files.readString(thread.resolve("stat"));
-        if (!stat.startsWith("T", stat.lastIndexOf(')') + 2)) {
-          return false;
-        }
-      }
-      return true;
-    } catch (IOException | DirectoryIteratorException e) {
-      // A thread or the process has ended meanwhile.
-      return false;
-    }
+    return everyThread("stat", stat -> stat.startsWith("T", stat.lastIndexOf(')') + 2));
   }
 
   /// Whether the node has its own network and disk.

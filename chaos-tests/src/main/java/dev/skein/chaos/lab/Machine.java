@@ -1,7 +1,10 @@
 package dev.skein.chaos.lab;
 
+import dev.skein.cli.dev.DevNode;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -9,20 +12,46 @@ import java.util.Optional;
 /// A node whose processes this process can reach. Process and packet filter faults need one.
 public interface Machine extends Member {
 
+  /// The daemon's process, if it exists, paused or not.
+  Optional<ProcessHandle> daemon() throws IOException;
+
+  @Override
+  default boolean isRunning() throws IOException {
+    return daemon().isPresent();
+  }
+
   /// A file for experiments on the machine, beside the daemon's state.
   Path beside(String file) throws IOException;
 
   /// The processes of the daemon and its tasks.
-  List<Long> processes() throws IOException;
+  default List<Long> processes() throws IOException {
+    var pids = new ArrayList<Long>();
+    daemon().map(ProcessHandle::pid).ifPresent(pids::add);
+    pids.addAll(taskProcesses());
+    return pids;
+  }
 
   /// The processes of the node's tasks.
   List<Long> taskProcesses() throws IOException;
 
   /// Kills the daemon; its tasks continue.
-  void kill() throws IOException;
+  default void kill() throws IOException {
+    kill(daemon().map(ProcessHandle::pid).stream().toList());
+  }
 
-  /// Kills the daemon and all tasks at once.
-  void crash() throws IOException;
+  private void kill(List<Long> processes) throws IOException {
+    var daemon = daemon();
+    DevNode.signal("KILL", processes);
+    if (daemon.isPresent() && !DevNode.awaitEnd(daemon.get(), Duration.ofSeconds(20))) {
+      throw new IOException("the daemon of %s does not end".formatted(name()));
+    }
+  }
+
+  /// Kills the daemon and all tasks at once. Unlike in a power failure, writes without fsync
+  /// survive.
+  default void crash() throws IOException {
+    kill(processes());
+  }
 
   /// Starts the daemon and waits until it runs. Does nothing if the daemon runs.
   void start() throws IOException;
@@ -36,7 +65,9 @@ public interface Machine extends Member {
   }
 
   /// Freezes the daemon and all tasks.
-  void pause() throws IOException;
+  default void pause() throws IOException {
+    DevNode.signal("STOP", processes());
+  }
 
   /// Why the packet filter can't cut the node off from other nodes; empty if it can.
   default Optional<String> unfiltered(List<? extends Member> others) {

@@ -2,7 +2,6 @@ package dev.skein.chaos.lab;
 
 import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -43,7 +42,8 @@ public final class Tracer {
   /// @throws IOException with strace's message, if it can't attach
   public static void attach(LabNode node, String calls, String what, Path pidFile, Duration longest)
       throws IOException {
-    var daemon = node.daemon();
+    var daemon =
+        node.daemon().orElseThrow(() -> new IOException("the daemon of " + node + " does not run"));
     var said = node.beside("tracer.log");
     var tracer =
         new ProcessBuilder(
@@ -57,36 +57,18 @@ public final class Tracer {
                 calls,
                 what,
                 node.beside("tracer.calls").toString(),
-                Long.toString(daemon))
+                Long.toString(daemon.pid()))
             .redirectErrorStream(true)
             .redirectOutput(said.toFile())
             .start();
     tracer.getOutputStream().close();
     var deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(ATTACH_SECONDS);
-    while (!holdsAll(daemon)) {
-      if (!node.isRunning()) {
-        return;
-      }
-      if (!tracer.isAlive() || System.nanoTime() - deadline > 0) {
+    while (!node.everyThread("status", status -> !status.contains("\nTracerPid:\t0\n"))) {
+      if (node.isRunning() && (!tracer.isAlive() || System.nanoTime() - deadline > 0)) {
         throw new IOException(
             "strace does not attach to %s: %s".formatted(node, Files.readString(said).strip()));
       }
       LockSupport.parkNanos(LOOK_AGAIN_NANOS);
-    }
-  }
-
-  /// Whether every thread of a process is traced.
-  private static boolean holdsAll(long process) throws IOException {
-    try (var threads = Files.newDirectoryStream(Path.of("/proc/%d/task".formatted(process)))) {
-      for (var thread : threads) {
-        if (Files.readString(thread.resolve("status")).contains("\nTracerPid:\t0\n")) {
-          return false;
-        }
-      }
-      return true;
-    } catch (IOException | DirectoryIteratorException e) {
-      // A thread or the process has ended meanwhile.
-      return false;
     }
   }
 }

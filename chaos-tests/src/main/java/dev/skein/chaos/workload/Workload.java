@@ -45,7 +45,7 @@ public final class Workload implements AutoCloseable {
     this.history = history;
     this.nanoTime = nanoTime;
     this.sampler = new StateSampler(managers, settings.answerSeconds(), nanoTime, history::add);
-    this.samplerThread = unstarted("sampler", sampler::run);
+    this.samplerThread = thread("sampler", sampler::run);
     this.lastChangeNanos = new AtomicLong(nanoTime.getAsLong());
   }
 
@@ -84,21 +84,14 @@ public final class Workload implements AutoCloseable {
       watchers.add(watcher);
       watcherThreads.add(thread("watcher-" + manager.name(), watcher::run));
     }
-    samplerThread.start();
   }
 
   private Thread thread(String name, Runnable work) {
-    var thread = unstarted(name, work);
-    thread.start();
-    return thread;
-  }
-
-  private Thread unstarted(String name, Runnable work) {
     return Thread.ofPlatform()
         .daemon()
         .name(name)
         .uncaughtExceptionHandler((_, bug) -> failure.compareAndSet(null, bug))
-        .unstarted(work);
+        .start(work);
   }
 
   private void ended(Operation operation) {

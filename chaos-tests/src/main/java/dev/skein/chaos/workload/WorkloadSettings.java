@@ -37,11 +37,6 @@ public record WorkloadSettings(
     }
   }
 
-  /// The maximum number of clients for one key, on fifty keys, without pauses.
-  public static WorkloadSettings of(long seed) {
-    return new WorkloadSettings(seed, CLIENTS_PER_KEY_MAX, 50, "wl-", 3, Duration.ZERO);
-  }
-
   private static int groups(int clients) {
     return (clients + CLIENTS_PER_KEY_MAX - 1) / CLIENTS_PER_KEY_MAX;
   }

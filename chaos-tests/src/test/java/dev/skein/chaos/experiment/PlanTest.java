@@ -13,11 +13,11 @@ class PlanTest {
 
   private static final List<Member> FIVE =
       List.of(
-          new Member("m1", true),
-          new Member("m2", true),
-          new Member("m3", true),
-          new Member("w1", false),
-          new Member("w2", false));
+          healthy("m1", true),
+          healthy("m2", true),
+          healthy("m3", true),
+          healthy("w1", false),
+          healthy("w2", false));
 
   private static Plan guarded(String guard, String... steps) {
     var text = "apiVersion: chaos/v1\ntitle: Plan\nguard: " + guard + "\nmethod:\n";
@@ -109,10 +109,10 @@ class PlanTest {
   void aStepThatNoNodeMayBeHurtByIsRefusedWithEachReason() {
     var members =
         List.of(
-            new Member("m1", true, Optional.of("m1 has no label")),
-            new Member("m2", true, Optional.of("m2 has no label")),
-            new Member("m3", true),
-            new Member("w1", false, Optional.of("w1 has no label")));
+            new Member("m1", true, Optional.of("m1 has no label"), Optional.empty()),
+            new Member("m2", true, Optional.of("m2 has no label"), Optional.empty()),
+            healthy("m3", true),
+            new Member("w1", false, Optional.of("w1 has no label"), Optional.empty()));
     assertThat(where(members, "{at: 1s, fault: kill, target: worker}").refusals())
         .satisfiesExactly(
             why -> assertThat(why).contains("step 1", "no worker"),
@@ -128,10 +128,10 @@ class PlanTest {
   void aManagerThatIsDownBeforeIsHurtAllTheTime() {
     var members =
         List.of(
-            new Member("m1", true),
+            healthy("m1", true),
             new Member("m2", true, Optional.empty(), Optional.of("m2 is unreachable")),
-            new Member("m3", true),
-            new Member("w1", false));
+            healthy("m3", true),
+            healthy("w1", false));
     assertThat(where(members, "{at: 1s, fault: kill, target: leader}").refusals())
         .satisfiesExactly(
             why -> assertThat(why).contains("2 of 3", "skein dev start", "max_managers: any"),
@@ -141,5 +141,9 @@ class PlanTest {
     assertThat(where(members, "{at: 1s, fault: pause, target: m2}").refusals()).isEmpty();
     assertThat(where(members, "{at: 1s, fault: kill, target: worker}").refusals()).isEmpty();
     assertThat(where(members, "{at: 1s, fault: lead, target: m1}").refusals()).isEmpty();
+  }
+
+  private static Member healthy(String name, boolean manager) {
+    return new Member(name, manager, Optional.empty(), Optional.empty());
   }
 }

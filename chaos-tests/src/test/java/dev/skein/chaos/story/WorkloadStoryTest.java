@@ -62,7 +62,9 @@ final class WorkloadStoryTest {
   void whatWasAcknowledgedHoldsThroughKilledAndHangingManagers(@TempDir Path directory)
       throws Exception {
     var file = directory.resolve("history.jsonl");
-    var settings = WorkloadSettings.of(20_261_122);
+    var settings =
+        new WorkloadSettings(
+            20_261_122, WorkloadSettings.CLIENTS_PER_KEY_MAX, 50, "wl-", 3, Duration.ZERO);
     CLUSTER
         .node("m1")
         .cli()

@@ -3,6 +3,7 @@ package dev.skein.cli.dev;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Awaiting;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.model.Defaults;
@@ -12,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -209,6 +211,11 @@ public record DevNode(String name, String address, Path directory) {
       return "stopped";
     }
     return stateOf(process.get()) == 'T' ? "paused" : "running";
+  }
+
+  /// Waits until a process has ended and released its files, and tells whether it has.
+  public static boolean awaitEnd(ProcessHandle process, Duration within) throws IOException {
+    return Awaiting.until(within, () -> hasEnded(process));
   }
 
   /// Whether a process has ended and released its files, even if not reaped yet. If only its first

@@ -1,18 +1,18 @@
 package dev.skein.cli.dev;
 
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import java.io.IOException;
-import java.nio.file.FileVisitResult;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// Finds the processes of a node's tasks without its daemon. Each task has its own session, begun
 /// by a supervisor; its process id and start time are in the task's `status` file.
@@ -35,55 +35,32 @@ public final class TaskProcesses {
     if (!Files.isDirectory(data)) {
       return List.of();
     }
-    Files.walkFileTree(data, new StatusFiles(sessions, except));
+    addSessions(data, except, sessions);
     return sessions.isEmpty() ? List.of() : inSessions(sessions);
   }
 
-  /// Reads each task's file, while tasks come and go.
-  private static final class StatusFiles extends SimpleFileVisitor<Path> {
-
-    private final Set<Long> sessions;
-    private final String except;
-
-    StatusFiles(Set<Long> sessions, String except) {
-      this.sessions = sessions;
-      this.except = except;
-    }
-
-    @Override
-    public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
-      // Containers write the files in volumes, and could name any process of the machine.
-      return directory.endsWith("volumes") || (!except.isEmpty() && directory.endsWith(except))
-          ? FileVisitResult.SKIP_SUBTREE
-          : FileVisitResult.CONTINUE;
-    }
-
-    @Override
-    public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-      if (file.endsWith(STATUS)) {
-        try {
-          addSession(file, sessions);
-        } catch (NoSuchFileException e) {
-          return FileVisitResult.CONTINUE;
+  /// Reads each task's file below a path, while tasks come and go.
+  private static void addSessions(Path path, String except, Set<Long> sessions) throws IOException {
+    try {
+      if (!Files.readAttributes(path, BasicFileAttributes.class, NOFOLLOW_LINKS).isDirectory()) {
+        if (path.endsWith(STATUS)) {
+          addSession(path, sessions);
         }
+        return;
       }
-      return FileVisitResult.CONTINUE;
-    }
-
-    @Override
-    public FileVisitResult visitFileFailed(Path file, IOException failure) throws IOException {
-      if (failure instanceof NoSuchFileException) {
-        return FileVisitResult.CONTINUE;
+      // Containers write the files in volumes, and could name any process of the machine.
+      if (path.endsWith("volumes") || path.endsWith(except)) {
+        return;
       }
-      throw failure;
-    }
-
-    @Override
-    public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException failure)
-        throws IOException {
-      return failure == null || failure instanceof NoSuchFileException
-          ? FileVisitResult.CONTINUE
-          : super.postVisitDirectory(directory, failure);
+      try (var entries = Files.newDirectoryStream(path)) {
+        for (var entry : entries) {
+          addSessions(entry, except, sessions);
+        }
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
+      }
+    } catch (NoSuchFileException e) {
+      // The task was removed meanwhile.
     }
   }
 

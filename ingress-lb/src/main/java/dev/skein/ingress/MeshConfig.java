@@ -10,7 +10,6 @@ import java.util.Objects;
 /// @param everyAddress whether to serve ports on all other addresses of the machine too, including
 ///     loopback and the other IP family; false when other nodes share the machine
 /// @param eventLoopThreads 1 to [#EVENT_LOOPS_MAX]
-/// @param bindRetryMax the longest wait before the next attempt to bind a port
 /// @param descriptorsMax file descriptors for the clients of all ports together; a TCP connection
 ///     takes two, a UDP session one
 /// @param tcp settings of TCP ports
@@ -19,7 +18,6 @@ public record MeshConfig(
     InetAddress address,
     boolean everyAddress,
     int eventLoopThreads,
-    Duration bindRetryMax,
     int descriptorsMax,
     Tcp tcp,
     Udp udp) {
@@ -83,15 +81,14 @@ public record MeshConfig(
 
   /// Checks the values.
   ///
-  /// @throws IllegalArgumentException when the number of threads is out of range, the retry time is
-  ///     not positive or `descriptorsMax` is below 1
+  /// @throws IllegalArgumentException when the number of threads is out of range or
+  ///     `descriptorsMax` is below 1
   public MeshConfig {
     Objects.requireNonNull(address, "address");
     if (eventLoopThreads < 1 || eventLoopThreads > EVENT_LOOPS_MAX) {
       throw new IllegalArgumentException(
           "eventLoopThreads is %d; give 1 to %d".formatted(eventLoopThreads, EVENT_LOOPS_MAX));
     }
-    requirePositive("bindRetryMax", bindRetryMax);
     requireAtLeastOne("descriptorsMax", descriptorsMax);
   }
 
@@ -100,48 +97,32 @@ public record MeshConfig(
   public static MeshConfig defaults(InetAddress address) {
     int threads =
         Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, DEFAULT_EVENT_LOOPS);
-    return new MeshConfig(
-        address,
-        false,
-        threads,
-        Duration.ofSeconds(10),
-        Integer.MAX_VALUE,
-        Tcp.DEFAULT,
-        Udp.DEFAULT);
+    return new MeshConfig(address, false, threads, Integer.MAX_VALUE, Tcp.DEFAULT, Udp.DEFAULT);
   }
 
   /// A copy that serves ports on every address of the machine, or only on the node's own.
   public MeshConfig withEveryAddress(boolean changed) {
-    return new MeshConfig(
-        address, changed, eventLoopThreads, bindRetryMax, descriptorsMax, tcp, udp);
+    return new MeshConfig(address, changed, eventLoopThreads, descriptorsMax, tcp, udp);
   }
 
   /// A copy with other TCP settings.
   public MeshConfig withTcp(Tcp changed) {
-    return new MeshConfig(
-        address, everyAddress, eventLoopThreads, bindRetryMax, descriptorsMax, changed, udp);
+    return new MeshConfig(address, everyAddress, eventLoopThreads, descriptorsMax, changed, udp);
   }
 
   /// A copy with other UDP settings.
   public MeshConfig withUdp(Udp changed) {
-    return new MeshConfig(
-        address, everyAddress, eventLoopThreads, bindRetryMax, descriptorsMax, tcp, changed);
+    return new MeshConfig(address, everyAddress, eventLoopThreads, descriptorsMax, tcp, changed);
   }
 
   /// A copy with another number of event loop threads.
   public MeshConfig withEventLoopThreads(int changed) {
-    return new MeshConfig(address, everyAddress, changed, bindRetryMax, descriptorsMax, tcp, udp);
-  }
-
-  /// A copy with another longest wait between attempts to bind.
-  public MeshConfig withBindRetryMax(Duration changed) {
-    return new MeshConfig(
-        address, everyAddress, eventLoopThreads, changed, descriptorsMax, tcp, udp);
+    return new MeshConfig(address, everyAddress, changed, descriptorsMax, tcp, udp);
   }
 
   /// A copy with another limit on descriptors.
   public MeshConfig withDescriptorsMax(int changed) {
-    return new MeshConfig(address, everyAddress, eventLoopThreads, bindRetryMax, changed, tcp, udp);
+    return new MeshConfig(address, everyAddress, eventLoopThreads, changed, tcp, udp);
   }
 
   private static void requirePositive(String name, Duration value) {

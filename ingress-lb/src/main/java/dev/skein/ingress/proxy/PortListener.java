@@ -25,6 +25,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   private static final Logger log = LoggerFactory.getLogger(PortListener.class);
   private static final long WARN_NANOS_MIN = 1_000_000_000;
   private static final long BIND_RETRY_FIRST_NANOS = 200_000_000;
+  private static final long BIND_RETRY_MAX_NANOS = 10_000_000_000L;
 
   final PortKey key;
   final MeshConfig config;
@@ -112,24 +113,20 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
 
   /// Tries to bind the port unless it is bound; completes after the attempt, successful or not.
   final CompletableFuture<Void> ensureBound() {
-    var done = new CompletableFuture<Void>();
-    loop.execute(() -> attempt(done));
-    return done;
+    return CompletableFuture.runAsync(this::attempt, loop.io);
   }
 
   /// Closes the port; completes when it is free.
   final CompletableFuture<Void> close() {
     closed = true;
-    var done = new CompletableFuture<Void>();
-    loop.execute(
+    return CompletableFuture.runAsync(
         () -> {
           cancelRetry();
           unbind();
           endHeld();
           bound = false;
-          done.complete(null);
-        });
-    return done;
+        },
+        loop.io);
   }
 
   /// Counts a new connection that needs `cost` descriptors. Returns false, and counts the client as
@@ -187,9 +184,8 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     log.error("port {}: {}", key, what, bug);
   }
 
-  private void attempt(CompletableFuture<Void> done) {
+  private void attempt() {
     if (closed || bound) {
-      done.complete(null);
       return;
     }
     cancelRetry();
@@ -205,14 +201,11 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
               .formatted(key, e.getMessage());
       retryLater();
     }
-    done.complete(null);
   }
 
   private void retryLater() {
-    retry =
-        loop.io.schedule(
-            () -> attempt(new CompletableFuture<>()), retryNanos, TimeUnit.NANOSECONDS);
-    retryNanos = Math.min(retryNanos * 2, config.bindRetryMax().toNanos());
+    retry = loop.io.schedule(this::attempt, retryNanos, TimeUnit.NANOSECONDS);
+    retryNanos = Math.min(retryNanos * 2, BIND_RETRY_MAX_NANOS);
   }
 
   private void cancelRetry() {

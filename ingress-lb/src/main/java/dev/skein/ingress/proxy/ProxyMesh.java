@@ -86,7 +86,7 @@ public final class ProxyMesh implements IngressMesh {
       listener.serve(port, tasks);
     }
     // Waits for the evictions queued above.
-    settle(loops.stream().map(ProxyMesh::oneTurn).toList());
+    settle(loops.stream().map(loop -> CompletableFuture.runAsync(() -> {}, loop.io)).toList());
     settle(
         listeners.values().stream()
             .filter(l -> l.failure() != null)
@@ -135,7 +135,8 @@ public final class ProxyMesh implements IngressMesh {
     closed = true;
     closeAllBut(EndpointTable.EMPTY);
     if (group != null) {
-      settle(loops.stream().map(ProxyMesh::release).toList());
+      settle(
+          loops.stream().map(loop -> CompletableFuture.runAsync(loop::release, loop.io)).toList());
       group.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
     }
   }
@@ -214,22 +215,6 @@ public final class ProxyMesh implements IngressMesh {
     }
     group = started;
     loops = List.copyOf(made);
-  }
-
-  private static CompletableFuture<Void> oneTurn(MeshLoop loop) {
-    var done = new CompletableFuture<Void>();
-    loop.execute(() -> done.complete(null));
-    return done;
-  }
-
-  private static CompletableFuture<Void> release(MeshLoop loop) {
-    var done = new CompletableFuture<Void>();
-    loop.execute(
-        () -> {
-          loop.release();
-          done.complete(null);
-        });
-    return done;
   }
 
   private static void settle(List<CompletableFuture<Void>> steps) {

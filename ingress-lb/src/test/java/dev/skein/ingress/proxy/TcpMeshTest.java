@@ -45,10 +45,7 @@ class TcpMeshTest {
   private final ConcurrentLinkedQueue<String> drained = new ConcurrentLinkedQueue<>();
   private final int port = FreePort.find();
   private final MeshConfig config =
-      MeshConfig.defaults(NODE)
-          .withEventLoopThreads(2)
-          .withBindRetryMax(Duration.ofMillis(200))
-          .withTcp(hold(Duration.ofSeconds(60)));
+      MeshConfig.defaults(NODE).withEventLoopThreads(2).withTcp(hold(Duration.ofSeconds(60)));
 
   @AfterEach
   void closeAll() throws Exception {

@@ -40,23 +40,6 @@ public final class PersistentMap<V> {
     return tree.get(key) != null;
   }
 
-  /// A map in which `key` holds `value`; this one is unchanged.
-  public PersistentMap<V> with(String key, V value) {
-    var editor = edit();
-    editor.put(key, value);
-    return editor.toMap();
-  }
-
-  /// A map without `key`; this one is unchanged.
-  public PersistentMap<V> without(String key) {
-    if (!containsKey(key)) {
-      return this;
-    }
-    var editor = edit();
-    editor.remove(key);
-    return editor.toMap();
-  }
-
   /// Starts a batch of changes, which copies each part of the map at most once.
   public Editor<V> edit() {
     return new Editor<>(this);

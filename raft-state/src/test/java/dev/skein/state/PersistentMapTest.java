@@ -52,7 +52,9 @@ class PersistentMapTest {
       var key = new StringBuilder();
       random.ints(random.nextInt(7), 0, characters.length).forEach(c -> key.append(characters[c]));
       expected.put(key.toString(), i);
-      map = map.with(key.toString(), i);
+      var editor = map.edit();
+      editor.put(key.toString(), i);
+      map = editor.toMap();
     }
     assertThat(List.copyOf(map.keys())).isEqualTo(List.copyOf(expected.keySet()));
     assertThat(List.copyOf(map.values())).isEqualTo(List.copyOf(expected.values()));
@@ -121,12 +123,17 @@ class PersistentMapTest {
   @Test
   void aSingleChangeSharesTheRestOfTheMap() {
     var empty = PersistentMap.<Integer>empty();
-    var one = empty.with("k", 1);
+    var editor = empty.edit();
+    editor.put("k", 1);
+    var one = editor.toMap();
+    editor.remove("absent");
+    assertThat(editor.toMap()).isSameAs(one);
+    editor.put("k", 2);
+    assertThat(editor.toMap().get("k")).isEqualTo(2);
+    editor.remove("k");
+    assertThat(editor.toMap().isEmpty()).isTrue();
     assertThat(empty.size()).isZero();
-    assertThat(one.with("k", 2).get("k")).isEqualTo(2);
     assertThat(one.get("k")).isEqualTo(1);
-    assertThat(one.without("k").isEmpty()).isTrue();
-    assertThat(one.without("absent")).isSameAs(one);
   }
 
   private static void assertSame(Version version, Random random) {

@@ -100,14 +100,6 @@ public final class LocalCluster implements AutoCloseable {
     throw new IllegalStateException("no other manager runs");
   }
 
-  /// The node of this name.
-  public DevNode node(String name) {
-    return nodes.stream()
-        .filter(node -> node.name().equals(name))
-        .findFirst()
-        .orElseThrow(() -> new IllegalArgumentException("no node " + name));
-  }
-
   /// The current leader.
   public DevNode leader() throws IOException, InterruptedException {
     var leaders = new ArrayList<DevNode>();
@@ -116,7 +108,7 @@ public final class LocalCluster implements AutoCloseable {
         () -> {
           for (var node : listNodes()) {
             if (Json.flag(node, "ManagerStatus.Leader")) {
-              leaders.add(node(Json.text(node, "Description.Hostname")));
+              leaders.add(cluster.node(Json.text(node, "Description.Hostname")));
               return true;
             }
           }

@@ -1,6 +1,7 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -273,11 +274,6 @@ final class Testbed implements AutoCloseable {
     for (var each : opened.reversed()) {
       each.close();
     }
-    try (var files = Files.list(directory)) {
-      for (var file : files.toList()) {
-        Files.delete(file);
-      }
-    }
-    Files.delete(directory);
+    FileTree.delete(directory);
   }
 }

@@ -10,6 +10,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.node.swarm.TaskLeftovers;
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -321,15 +322,9 @@ public final class DevCluster {
     node.delete();
   }
 
-  /// A step of a larger removal.
-  @FunctionalInterface
-  private interface Part {
-    void run() throws IOException;
-  }
-
-  private static void attempt(List<IOException> failures, Part part) {
+  private static void attempt(List<IOException> failures, Closeable removal) {
     try {
-      part.run();
+      removal.close();
     } catch (IOException e) {
       failures.add(e);
     }

@@ -37,11 +37,6 @@ public final class ApiException extends RuntimeException {
     return new ApiException(404, message);
   }
 
-  /// 501: Docker's API supports this, but Skein doesn't yet.
-  public static ApiException unsupported(String message) {
-    return new ApiException(501, message);
-  }
-
   /// 503: unavailable now or on this node.
   public static ApiException unavailable(String message) {
     return new ApiException(503, message);

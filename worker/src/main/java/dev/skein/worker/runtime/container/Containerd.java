@@ -126,10 +126,6 @@ final class Containerd implements AutoCloseable {
     }
   }
 
-  String namespace() {
-    return namespace;
-  }
-
   /// Makes a call.
   ///
   /// @param empty the answer's type

@@ -60,21 +60,6 @@ public record LogOptions(
         asked.getUnfinishedLines());
   }
 
-  /// These options with another tail.
-  public LogOptions withTail(int lines) {
-    return new LogOptions(follow, lines, since, until, streams, offsets, unfinishedLines);
-  }
-
-  /// These options, but waiting for more.
-  public LogOptions following() {
-    return new LogOptions(true, tail, since, until, streams, offsets, unfinishedLines);
-  }
-
-  /// These options within a time span.
-  public LogOptions between(@Nullable Instant from, @Nullable Instant to) {
-    return new LogOptions(follow, tail, from, to, streams, offsets, unfinishedLines);
-  }
-
   /// These options for these streams only.
   public LogOptions only(LogStream... chosen) {
     return new LogOptions(follow, tail, since, until, Set.of(chosen), offsets, unfinishedLines);

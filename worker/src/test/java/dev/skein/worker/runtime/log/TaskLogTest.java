@@ -34,6 +34,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(120)
 class TaskLogTest {
 
+  private static final LogOptions FOLLOW =
+      new LogOptions(true, -1, null, null, LogOptions.ALL.streams(), Map.of(), false);
+
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final LogPolicy SMALL = new LogPolicy(64 * 1024, 3);
   private static final Instant START = Instant.parse("2030-01-01T00:00:00Z");
@@ -133,13 +136,12 @@ class TaskLogTest {
   @Test
   void tailCountsTheLastLinesOfBothStreams() throws Exception {
     var taskLog = threeLinesOfEach();
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(0))).isEmpty();
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(1))).containsExactly("err3");
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(3))).containsExactly("out2", "out3", "err3");
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(6))).hasSize(6);
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(100))).hasSize(6);
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(2).only(LogStream.STDOUT)))
-        .containsExactly("out2", "out3");
+    assertThat(lines(taskLog, tail(0))).isEmpty();
+    assertThat(lines(taskLog, tail(1))).containsExactly("err3");
+    assertThat(lines(taskLog, tail(3))).containsExactly("out2", "out3", "err3");
+    assertThat(lines(taskLog, tail(6))).hasSize(6);
+    assertThat(lines(taskLog, tail(100))).hasSize(6);
+    assertThat(lines(taskLog, tail(2).only(LogStream.STDOUT))).containsExactly("out2", "out3");
   }
 
   @Test
@@ -147,17 +149,25 @@ class TaskLogTest {
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "a\nb\nc");
     assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b", "c");
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(1))).containsExactly("c");
+    assertThat(lines(taskLog, tail(1))).containsExactly("c");
     keeper.end(taskLog);
     assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b", "c");
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(2))).containsExactly("b", "c");
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(1))).containsExactly("c");
+    assertThat(lines(taskLog, tail(2))).containsExactly("b", "c");
+    assertThat(lines(taskLog, tail(1))).containsExactly("c");
   }
 
   @Test
   void sinceAndUntilIncludeTheirOwnMoment() throws Exception {
     var taskLog = threeLinesOfEach();
-    var options = LogOptions.ALL.between(START.plusSeconds(3), START.plusSeconds(5));
+    var options =
+        new LogOptions(
+            false,
+            -1,
+            START.plusSeconds(3),
+            START.plusSeconds(5),
+            LogOptions.ALL.streams(),
+            Map.of(),
+            false);
     assertThat(lines(taskLog, options)).containsExactly("err2", "out2", "out3");
   }
 
@@ -237,7 +247,7 @@ class TaskLogTest {
     var whole = ByteString.copyFrom(parts.stream().map(LogEntry::bytes).toList());
     assertThat(whole.equals(ByteString.copyFrom(line))).isTrue();
 
-    var last = read(taskLog, LogOptions.ALL.withTail(1));
+    var last = read(taskLog, tail(1));
     assertThat(last).isEqualTo(parts);
   }
 
@@ -248,7 +258,7 @@ class TaskLogTest {
     write(taskLog, 1, LogStream.STDOUT, "x".repeat(LogEntry.UNFINISHED_BYTES_MAX - 1));
     write(taskLog, 2, LogStream.STDOUT, "xyz");
     var entries = new ArrayList<LogEntry>();
-    try (var reader = taskLog.read(LogOptions.ALL.following())) {
+    try (var reader = taskLog.read(FOLLOW)) {
       do {
         entries.addAll(reader.nextEntries());
       } while (entries.getLast().partial());
@@ -267,7 +277,7 @@ class TaskLogTest {
     var reading =
         CompletableFuture.runAsync(
             () -> {
-              try (var reader = taskLog.read(LogOptions.ALL.following())) {
+              try (var reader = taskLog.read(FOLLOW)) {
                 for (var entry = reader.next(); entry != null; entry = reader.next()) {
                   seen.add(entry.line());
                 }
@@ -289,7 +299,7 @@ class TaskLogTest {
   @Test
   void closingAReaderEndsItsWait() throws Exception {
     var taskLog = keeper.follow(log, times);
-    var reader = taskLog.read(LogOptions.ALL.following());
+    var reader = taskLog.read(FOLLOW);
     var last =
         CompletableFuture.supplyAsync(
             () -> {
@@ -356,7 +366,7 @@ class TaskLogTest {
     var burst = ("x".repeat(99) + "\n").repeat(1_500);
     write(taskLog, 1, LogStream.STDOUT, burst);
     var lines = new ArrayList<String>();
-    try (var reader = taskLog.read(follow ? LogOptions.ALL.following() : LogOptions.ALL)) {
+    try (var reader = taskLog.read(follow ? FOLLOW : LogOptions.ALL)) {
       write(taskLog, 2, LogStream.STDOUT, burst.repeat(9));
       keeper.end(taskLog);
       for (var all = reader.nextEntries(); !all.isEmpty(); all = reader.nextEntries()) {
@@ -371,7 +381,7 @@ class TaskLogTest {
   void aFollowerThatIsTooFarBehindIsToldOfTheGap() throws Exception {
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "first\n");
-    try (var reader = taskLog.read(LogOptions.ALL.following())) {
+    try (var reader = taskLog.read(FOLLOW)) {
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("first");
       try (var file = FileChannel.open(log.resolve("stdout"), StandardOpenOption.WRITE)) {
         var kept = "kept\n".repeat(40_000).getBytes(StandardCharsets.UTF_8);
@@ -388,7 +398,7 @@ class TaskLogTest {
     var taskLog = keeper.follow(log, times);
     write(taskLog, 1, LogStream.STDOUT, "a\nb\nc\n");
     var afterA = Map.of(LogStream.STDOUT, read(taskLog, LogOptions.ALL).getFirst().end());
-    assertThat(lines(taskLog, LogOptions.ALL.withTail(0).from(afterA))).containsExactly("b", "c");
+    assertThat(lines(taskLog, tail(0).from(afterA))).containsExactly("b", "c");
     write(taskLog, 2, LogStream.STDOUT, "later\n".repeat(50_000));
     assertThat(lines(taskLog, LogOptions.ALL.from(afterA))).startsWith(StreamCursor.GAP, "later");
   }
@@ -471,5 +481,9 @@ class TaskLogTest {
 
   private static void await(Awaiting.Condition condition) throws IOException {
     assertThat(Awaiting.until(LIMIT, condition)).as("within " + LIMIT).isTrue();
+  }
+
+  private static LogOptions tail(int lines) {
+    return new LogOptions(false, lines, null, null, LogOptions.ALL.streams(), Map.of(), false);
   }
 }

@@ -5,8 +5,6 @@ import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.HealthState;
-import dev.skein.proto.v1.Heartbeat;
-import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.Node;
@@ -16,7 +14,6 @@ import dev.skein.worker.agent.effect.Prober;
 import dev.skein.worker.agent.effect.TaskRunner;
 import dev.skein.worker.agent.log.LogPublisher;
 import dev.skein.worker.agent.session.ManagerConnector;
-import dev.skein.worker.agent.session.ManagerFinder;
 import dev.skein.worker.agent.session.ManagerSession;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -24,15 +21,14 @@ import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.secret.MemoryDirectories;
 import dev.skein.worker.secret.TaskFiles;
 import io.grpc.Channel;
-import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -42,18 +38,18 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A node's agent: keeps a session with the leader and carries out the core's decisions.
+/// A node's agent: gives the core its events and carries out its decisions.
 ///
 /// One thread owns the core and handles all events in turn. Task operations, log reading and file
-/// writing run on virtual threads. Heartbeats have their own thread, so no task can make the node
-/// look dead. Closing the agent leaves its tasks running.
+/// writing run on virtual threads. A [LeaderLink] keeps the session with the leader. Closing the
+/// agent leaves its tasks running.
 public final class Agent implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(Agent.class);
@@ -61,10 +57,8 @@ public final class Agent implements AutoCloseable {
   private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(5);
   // Time to signal all tasks in turn, and to kill what is left of them.
   private static final Duration STOP_MARGIN = Duration.ofMinutes(1);
-  private static final Duration PERIOD_UNKNOWN = Duration.ofSeconds(1);
 
   private final AgentConfig config;
-  private final ManagerConnector connector;
   private final Journal journal;
   private final TaskNetwork network;
   private final Consumer<List<MeshService>> mesh;
@@ -78,21 +72,17 @@ public final class Agent implements AutoCloseable {
   private final TaskRunner runner;
   private final TaskFiles files;
   private final LogPublisher logs;
-  private final ManagerFinder finder;
+  private final LeaderLink link;
   private final AgentCore core;
   private final Thread loop;
-  private final Thread heart;
   private final CompletableFuture<Void> quiet = new CompletableFuture<>();
   private final CompletableFuture<Void> recovered = new CompletableFuture<>();
   private final CompletableFuture<Void> idle = new CompletableFuture<>();
   private NodeDescription description;
-  private Instant connectAt;
   private boolean stopping;
   private Consumer<Node> nodeListeners;
   private BiConsumer<String, Channel> invitations = (_, _) -> {};
   private BiConsumer<String, HealthState> healthListener = (_, _) -> {};
-  private volatile @Nullable ManagerSession session;
-  private volatile @Nullable Duration period;
   private volatile boolean closed;
   private volatile long turnedAtNanos;
 
@@ -113,7 +103,6 @@ public final class Agent implements AutoCloseable {
       AgentListener listener)
       throws IOException {
     this.config = config;
-    this.connector = connector;
     this.journal = journal;
     this.network = network;
     this.mesh = mesh;
@@ -134,15 +123,13 @@ public final class Agent implements AutoCloseable {
             this::taskEvent);
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);
     var memory = journal.read();
-    var addresses = new ArrayList<>(memory.managers().getAddrsList());
-    addresses.addAll(config.managers());
-    finder = new ManagerFinder(addresses, config.random());
+    link =
+        new LeaderLink(
+            config, connector, memory.managers().getAddrsList(), this::post, new SessionListener());
     core = new AgentCore(memory.mesh());
-    connectAt = config.clock().instant();
     recover(memory);
     turnedAtNanos = config.nanoTime().getAsLong();
     loop = config.threads().newThread(this::run);
-    heart = config.threads().newThread(this::beat);
   }
 
   private void recover(Journal.Memory memory) throws IOException {
@@ -192,7 +179,7 @@ public final class Agent implements AutoCloseable {
   /// Starts to look for a manager and to run tasks.
   public void start() {
     loop.start();
-    heart.start();
+    link.start();
   }
 
   /// Sends the node's new description to the managers.
@@ -288,12 +275,12 @@ public final class Agent implements AutoCloseable {
 
   /// The way to the manager that has this node's session, if one has.
   public Optional<Channel> leader() {
-    return Optional.ofNullable(session).map(ManagerSession::channel);
+    return link.session().map(ManagerSession::channel);
   }
 
   /// Whether this node has a session with a manager now.
   public boolean isConnected() {
-    return period != null;
+    return link.isConnected();
   }
 
   /// The time since the agent's thread last looked for work, which it does every second.
@@ -346,8 +333,10 @@ public final class Agent implements AutoCloseable {
           events.clear();
           perform(core.on(taken, now));
         }
-        if (session == null && !now.isBefore(connectAt)) {
-          connect();
+        var connectAt = link.connectAt();
+        if (connectAt != null && !now.isBefore(connectAt)) {
+          link.connect(
+              AgentMessage.newBuilder().setHello(core.hello(description, config.addr())).build());
         }
         if (stopping && core.isIdle()) {
           idle.complete(null);
@@ -364,43 +353,25 @@ public final class Agent implements AutoCloseable {
 
   private long idleNanos() {
     var now = config.clock().instant();
-    var at = core.wakeAt();
-    if (session == null && (at == null || connectAt.isBefore(at))) {
-      at = connectAt;
-    }
-    if (at == null) {
-      return TimeUnit.SECONDS.toNanos(1);
-    }
-    var wait = Duration.between(now, at);
-    return wait.compareTo(Duration.ofSeconds(1)) > 0
-        ? TimeUnit.SECONDS.toNanos(1)
-        : Math.max(0, wait.toNanos());
+    var next =
+        Stream.of(core.wakeAt(), link.connectAt())
+            .filter(Objects::nonNull)
+            .reduce(now.plusSeconds(1), (one, other) -> one.isBefore(other) ? one : other);
+    return next.isAfter(now) ? Duration.between(now, next).toNanos() : 0;
   }
 
   private void perform(List<AgentEffect> effects) {
     for (var effect : effects) {
       switch (effect) {
-        case AgentEffect.Send(var message) -> {
-          var open = session;
-          if (open != null) {
-            open.send(message);
-          }
-        }
-        case AgentEffect.SessionReady(var id, var told) -> {
-          LOG.debug("session {} with {}", id, finder.next());
-          finder.accepted();
-          if (period == null) {
+        case AgentEffect.Send(var message) -> link.session().ifPresent(open -> open.send(message));
+        case AgentEffect.SessionReady(var id, var period) -> {
+          if (!link.isConnected()) {
             metrics.sessionBegan();
           }
-          period = told;
-          LockSupport.unpark(heart);
+          link.accepted(id, period);
         }
-        case AgentEffect.EndSession(var reason) -> {
-          var open = session;
-          if (open != null) {
-            open.abort(reason);
-          }
-        }
+        case AgentEffect.EndSession(var reason) ->
+            link.session().ifPresent(open -> open.abort(reason));
         case AgentEffect.Run(var task, var what) -> runner.run(task, what);
         case AgentEffect.ApplyMesh(var services) -> {
           mesh.accept(services);
@@ -410,154 +381,74 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.ForgetTask(var id) -> journal.forgetTask(id);
         case AgentEffect.TaskMoved(var id, var task) -> {
           if (task == null) {
-            metrics.forgotten(id);
-            var last = tasks.remove(id);
-            if (last != null) {
-              files.release(last.assignment());
-            }
+            forgotten(id);
           } else {
-            var before = tasks.put(id, task);
-            metrics.moved(before, task, config.nanoTime().getAsLong());
-            tellHealth(before, task);
-            runner.stopUnwantedFetch(id);
-            if (TaskStates.isTerminal(task.state())) {
-              // Also frees the ports of a task that was prepared but never started.
-              runner.detach(id);
-              files.release(task.assignment());
-            }
+            moved(task);
           }
         }
-        case AgentEffect.ManagersChanged(var managers) -> managersChanged(managers);
+        case AgentEffect.ManagersChanged(var managers) -> {
+          link.managersChanged(managers.getAddrsList());
+          journal.saveManagers(managers);
+          listener.managersChanged(managers);
+        }
         case AgentEffect.UpgradeOrdered(var order) -> listener.upgradeOrdered(order);
         case AgentEffect.NodeChanged(var node) -> nodeListeners.accept(node);
-        case AgentEffect.Subscribe(var subscription) -> {
-          var open = session;
-          if (open != null) {
-            logs.subscribe(subscription, config.nodeId(), open.channel());
-          }
-        }
+        case AgentEffect.Subscribe(var subscription) ->
+            leader().ifPresent(leader -> logs.subscribe(subscription, config.nodeId(), leader));
         case AgentEffect.Unsubscribe(var id) -> logs.unsubscribe(id);
-        case AgentEffect.ServeExec(var invitation) -> {
-          var open = session;
-          if (open != null) {
-            invitations.accept(invitation, open.channel());
-          }
-        }
+        case AgentEffect.ServeExec(var invitation) ->
+            leader().ifPresent(leader -> invitations.accept(invitation, leader));
       }
     }
   }
 
-  private void tellHealth(@Nullable WorkerTask before, WorkerTask task) {
+  private void forgotten(String id) {
+    metrics.forgotten(id);
+    var last = tasks.remove(id);
+    if (last != null) {
+      files.release(last.assignment());
+    }
+  }
+
+  private void moved(WorkerTask task) {
+    var before = tasks.put(task.id(), task);
+    metrics.moved(before, task, config.nanoTime().getAsLong());
     var health = task.status().getHealth().getStatus();
     if (before != null && before.status().getHealth().getStatus() != health) {
       healthListener.accept(task.id(), health);
     }
-  }
-
-  private void managersChanged(ManagerList managers) {
-    finder.known(managers.getAddrsList());
-    journal.saveManagers(managers);
-    listener.managersChanged(managers);
-  }
-
-  // ---- The session
-
-  private void connect() {
-    var address = finder.next();
-    var opened = new SessionEvents();
-    var fresh =
-        new ManagerSession(
-            () -> connector.to(address), config.nanoTime(), opened::message, opened::ended);
-    opened.session = fresh;
-    session = fresh;
-    fresh.open(AgentMessage.newBuilder().setHello(core.hello(description, config.addr())).build());
-  }
-
-  /// Forwards one session's events to the agent's thread.
-  private final class SessionEvents {
-    private @Nullable ManagerSession session;
-
-    private void message(DispatcherMessage message) {
-      post(
-          () -> {
-            var open = session;
-            if (open != null && open == Agent.this.session) {
-              files.received(message);
-              if (message.hasNetworks()) {
-                var applied =
-                    NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
-                var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
-                network.update(message.getNetworks(), () -> open.send(answer));
-              }
-              if (message.hasReportRequest()) {
-                listener.reportWanted(message.getReportRequest(), open.channel());
-              }
-              events.add(new AgentEvent.FromManager(message));
-              open.taken();
-            }
-          });
-    }
-
-    private void ended(Status status, Metadata trailers) {
-      post(
-          () -> {
-            if (session == Agent.this.session) {
-              disconnected(status, trailers.get(ManagerSession.LEADER));
-            }
-          });
+    runner.stopUnwantedFetch(task.id());
+    if (TaskStates.isTerminal(task.state())) {
+      // Also frees the ports of a task that was prepared but never started.
+      runner.detach(task.id());
+      files.release(task.assignment());
     }
   }
 
-  private void disconnected(Status status, @Nullable String leader) {
-    var lost = period != null;
-    session = null;
-    period = null;
-    events.add(new AgentEvent.Disconnected());
-    logs.disconnected();
-    if (lost) {
-      LOG.info("the session with {} ended: {}", finder.next(), status);
-    } else {
-      LOG.debug("{} took no session: {}", finder.next(), status);
-    }
-    if (leader != null) {
-      finder.redirected(leader);
-    } else if (status.getCode() == Status.Code.RESOURCE_EXHAUSTED) {
-      finder.busy();
-    } else {
-      finder.failed();
-    }
-    if (status.getCode() == Status.Code.PERMISSION_DENIED
-        || status.getCode() == Status.Code.UNAUTHENTICATED) {
-      events.add(new AgentEvent.Refused());
-      listener.refused(status);
-    }
-    connectAt = config.clock().instant().plus(finder.pause());
-  }
-
-  // ---- Heartbeats
-
-  private void beat() {
-    var heartbeat = AgentMessage.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()).build();
-    var late = false;
-    while (!closed) {
-      var open = session;
-      var told = period;
-      if (open != null) {
-        var patience =
-            told == null
-                ? AgentConfig.ACCEPT_TIMEOUT
-                : told.multipliedBy(AgentConfig.SILENT_PERIODS);
-        // If this process was itself stopped or starved, unread messages may be waiting.
-        if (!late && open.silentNanos() > patience.toNanos()) {
-          open.abort("nothing was heard from the manager for " + patience);
-        } else if (told != null) {
-          open.send(heartbeat);
-        }
+  private final class SessionListener implements LeaderLink.Listener {
+    @Override
+    public void received(DispatcherMessage message, ManagerSession session) {
+      files.received(message);
+      if (message.hasNetworks()) {
+        var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
+        var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
+        network.update(message.getNetworks(), () -> session.send(answer));
       }
-      var pause = (told == null ? PERIOD_UNKNOWN : told).toNanos();
-      var before = config.nanoTime().getAsLong();
-      LockSupport.parkNanos(pause);
-      late = config.nanoTime().getAsLong() - before > pause + pause / 2;
+      if (message.hasReportRequest()) {
+        listener.reportWanted(message.getReportRequest(), session.channel());
+      }
+      events.add(new AgentEvent.FromManager(message));
+    }
+
+    @Override
+    public void ended(Status status) {
+      events.add(new AgentEvent.Disconnected());
+      logs.disconnected();
+      if (status.getCode() == Status.Code.PERMISSION_DENIED
+          || status.getCode() == Status.Code.UNAUTHENTICATED) {
+        events.add(new AgentEvent.Refused());
+        listener.refused(status);
+      }
     }
   }
 
@@ -567,15 +458,11 @@ public final class Agent implements AutoCloseable {
     post(
         () -> {
           closed = true;
-          var open = session;
-          if (open != null) {
-            open.close();
-          }
+          link.session().ifPresent(ManagerSession::close);
         });
     try {
       loop.join();
-      LockSupport.unpark(heart);
-      heart.join();
+      link.stop();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

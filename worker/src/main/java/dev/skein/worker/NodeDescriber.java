@@ -97,13 +97,13 @@ public final class NodeDescriber {
       var missing = description.missing().isEmpty() ? refusal : description.missing();
       described.addCapabilities(
           Capability.newBuilder()
-              .setName(runtime.name())
+              .setName(runtime.kind().id())
               .setAvailable(missing.isEmpty())
               .setReason(missing));
       for (var feature : description.features()) {
         described.addCapabilities(
             Capability.newBuilder()
-                .setName(runtime.name() + ": " + feature.name())
+                .setName(runtime.kind().id() + ": " + feature.name())
                 .setAvailable(feature.enforced())
                 .setReason(feature.how()));
       }

@@ -1,5 +1,8 @@
 package dev.skein.worker;
 
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.model.RuntimeKind;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
@@ -10,26 +13,23 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The daemon's task runtimes: processes and containers. Thread-safe.
+/// The daemon's task runtimes, one of each kind. Thread-safe.
 public final class Runtimes implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(Runtimes.class);
 
-  private final ProcessRuntime processes;
-  private final ContainerRuntime containers;
+  private final Map<String, TaskRuntime> byName = new TreeMap<>();
 
-  private Runtimes(ProcessRuntime processes, ContainerRuntime containers) {
-    this.processes = processes;
-    this.containers = containers;
-  }
+  private Runtimes() {}
 
-  /// Opens both runtimes. Adopt the tasks of each next, or [#purge] them.
+  /// Opens all runtimes. Adopt the tasks of each next, or [#purge] them.
   ///
   /// @param directory the worker's directory, absolute; `volumes` lies beside it and outlives it
   /// @param daemonId separates the daemons of one machine; stays the same when a daemon restarts
@@ -39,42 +39,44 @@ public final class Runtimes implements AutoCloseable {
   public static Runtimes open(
       Path directory, String daemonId, List<Path> programs, InstantSource clock)
       throws IOException {
-    var processes =
-        ProcessRuntime.open(
-            ProcessRuntimeConfig.of(directory.resolve("process"), daemonId).withPrograms(programs),
-            clock);
+    var runtimes = new Runtimes();
     try {
-      return new Runtimes(
-          processes,
-          ContainerRuntime.open(
-              ContainerRuntimeConfig.of(
-                  directory.resolve("container"), directory.resolveSibling("volumes"), daemonId),
-              clock));
+      for (var kind : RuntimeKind.values()) {
+        var own = directory.resolve(kind.id());
+        runtimes.byName.put(
+            kind.id(),
+            switch (kind) {
+              case PROCESS ->
+                  ProcessRuntime.open(ProcessRuntimeConfig.of(own, daemonId, programs), clock);
+              case CONTAINER ->
+                  ContainerRuntime.open(
+                      ContainerRuntimeConfig.of(own, directory.resolveSibling("volumes"), daemonId),
+                      clock);
+            });
+      }
+      return runtimes;
     } catch (IOException | RuntimeException e) {
-      processes.close();
+      runtimes.close();
       throw e;
     }
   }
 
   /// The runtimes by the name that task templates use, in a fixed order.
   Map<String, TaskRuntime> byName() {
-    return new TreeMap<>(Map.of(processes.name(), processes, containers.name(), containers));
-  }
-
-  VolumeStore volumes() {
-    return containers.volumes();
-  }
-
-  ContainerRuntime containers() {
-    return containers;
+    return Collections.unmodifiableMap(byName);
   }
 
   Collection<TaskRuntime> all() {
     return byName().values();
   }
 
-  ProcessRuntime processes() {
-    return processes;
+  /// The runtime that also has the node's images, volumes and one-off containers.
+  ContainerRuntime containers() {
+    return (ContainerRuntime) requireNonNull(byName.get(RuntimeKind.CONTAINER.id()));
+  }
+
+  VolumeStore volumes() {
+    return containers().volumes();
   }
 
   /// Adopts the one-off containers, and removes the tasks of a swarm that the node has left. A
@@ -91,15 +93,18 @@ public final class Runtimes implements AutoCloseable {
     }
   }
 
-  /// Ends and removes all tasks of a daemon that is gone for good, and everything else it left on
-  /// the machine.
+  /// See [TaskRuntime#purge]. A runtime that fails does not keep the others from it.
   public void purge() throws IOException {
-    try {
-      for (var task : processes.adopt().keySet()) {
-        processes.remove(task);
+    IOException failure = null;
+    for (var runtime : all()) {
+      try {
+        runtime.purge();
+      } catch (IOException e) {
+        failure = failure == null ? e : failure;
       }
-    } finally {
-      containers.purge();
+    }
+    if (failure != null) {
+      throw failure;
     }
   }
 

@@ -50,7 +50,7 @@ public final class StandaloneWorker implements AutoCloseable {
           new NodeEngine(
               config.directory().resolve(ONE_OFFS),
               runtimes.containers(),
-              runtimes.processes(),
+              runtimes.all(),
               new ContainerNetworks(networks, () -> {}),
               config.dockerSocket(),
               config.clock());

@@ -24,6 +24,7 @@ import dev.skein.worker.engine.NodeEngine;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
+import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
@@ -33,7 +34,6 @@ import io.grpc.BindableService;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -119,7 +119,7 @@ public final class WorkerNode implements AutoCloseable {
         new NodeEngine(
             config.directory().resolve("one-off"),
             runtimes.containers(),
-            runtimes.processes(),
+            runtimes.all(),
             new ContainerNetworks(networks, this::describeAnew),
             config.dockerSocket(),
             config.clock());
@@ -252,14 +252,7 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   private TaskUsage usage(String taskId) throws IOException {
-    for (var runtime : runtimes.all()) {
-      try {
-        return runtime.usage(taskId);
-      } catch (NoSuchFileException e) {
-        // The task belongs to another runtime.
-      }
-    }
-    throw new NoSuchFileException("task " + taskId + " is not on this node");
+    return TaskRuntime.holding(runtimes.all(), taskId).usage(taskId);
   }
 
   private void repeat(Duration pause, Runnable work) {

@@ -2,7 +2,7 @@ package dev.skein.bench.assign;
 
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
-import dev.skein.worker.runtime.Execution;
+import dev.skein.model.RuntimeKind;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A runtime without real tasks: they run at once, until they are stopped.
@@ -30,20 +31,21 @@ final class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public String name() {
-    return "process";
+  public RuntimeKind kind() {
+    return RuntimeKind.PROCESS;
   }
 
   @Override
   public RuntimeDescription describe() {
-    return new RuntimeDescription(name(), List.of());
+    return new RuntimeDescription("", List.of());
   }
 
   @Override
-  public void prepare(TaskSpec spec) {}
+  public Fetched fetch(String taskId, String image, Consumer<String> progress) {
+    return spec -> given -> start(spec.with(given));
+  }
 
-  @Override
-  public RunningTask start(TaskSpec spec) {
+  private RunningTask start(TaskSpec spec) {
     var running = new RunningTask(spec, 1, clock.instant(), new CompletableFuture<>());
     tasks.put(spec.id(), running);
     return running;
@@ -55,7 +57,9 @@ final class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public void signal(String taskId, Signal signal) {}
+  public boolean has(String taskId) {
+    return tasks.containsKey(taskId);
+  }
 
   @Override
   public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
@@ -66,11 +70,6 @@ final class SimulatedRuntime implements TaskRuntime {
     }
     running.exit().complete(exit);
     return running.exit();
-  }
-
-  @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout) {
-    return new Execution(0, false, "");
   }
 
   @Override

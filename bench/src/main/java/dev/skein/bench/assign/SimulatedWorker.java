@@ -64,7 +64,7 @@ final class SimulatedWorker implements AutoCloseable {
                 new Random(number),
                 Thread.ofVirtual().factory()),
             channels::to,
-            Map.of(runtime.name(), runtime),
+            Map.of(runtime.kind().id(), runtime),
             new NoPorts(),
             services -> {},
             Journal.none(),

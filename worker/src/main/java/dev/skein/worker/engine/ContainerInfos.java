@@ -37,7 +37,7 @@ final class ContainerInfos {
   /// The assignment that a task's container was started for; empty if its files are damaged.
   static AssignedTask assignment(RunningTask container) {
     try {
-      return AssignedTask.parseFrom(container.spec().metadata().toBytes());
+      return AssignedTask.parseFrom(container.spec().metadata());
     } catch (InvalidProtocolBufferException e) {
       return AssignedTask.getDefaultInstance();
     }

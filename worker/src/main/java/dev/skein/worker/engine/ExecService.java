@@ -10,13 +10,14 @@ import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.runtime.TaskRuntime;
 import io.grpc.Channel;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.Collection;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -33,15 +34,15 @@ final class ExecService extends ExecGrpc.ExecImplBase {
   private static final int SESSIONS_MAX = 128;
 
   private final NodeContainers containers;
-  private final ProcessRuntime processes;
+  private final Collection<TaskRuntime> runtimes;
   private final InstantSource clock;
   private final Semaphore room = new Semaphore(SESSIONS_MAX);
   private final Map<String, Session> sessions = new ConcurrentHashMap<>();
 
-  ExecService(NodeContainers containers, ProcessRuntime processes, InstantSource clock) {
+  ExecService(NodeContainers containers, Collection<TaskRuntime> runtimes, InstantSource clock) {
     this.clock = clock;
     this.containers = containers;
-    this.processes = processes;
+    this.runtimes = runtimes;
   }
 
   @Override
@@ -79,11 +80,8 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     if (run.hasAttach()) {
       return new AttachSession(containers, run);
     }
-    var access = containers.runtime().access();
     return new CommandSession(
-        access.find(run.getTarget()).isPresent() ? access.start(run) : processes.start(run),
-        run.getConfig().getTty(),
-        clock);
+        TaskRuntime.holding(runtimes, run.getTarget()).exec(run), run.getConfig().getTty(), clock);
   }
 
   private void announce(ExecRun run, String action, Map<String, String> details) {

@@ -4,13 +4,14 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
-import dev.skein.worker.runtime.process.ProcessRuntime;
 import io.grpc.BindableService;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -28,17 +29,18 @@ public final class NodeEngine {
   /// Reads nothing yet.
   ///
   /// @param directory for the files of one-off containers
+  /// @param runtimes all of the node, for commands in their tasks
   public NodeEngine(
       Path directory,
       ContainerRuntime runtime,
-      ProcessRuntime processes,
+      Collection<TaskRuntime> runtimes,
       ContainerNetworks networks,
       DockerSocket socket,
       InstantSource clock) {
     this.networks = networks;
     containers = new NodeContainers(directory, runtime, networks, id -> tasks.apply(id), clock);
     runtime.access().use(containers, socket);
-    execs = new ExecService(containers, processes, clock);
+    execs = new ExecService(containers, runtimes, clock);
     services = List.of(new ContainerService(containers, clock), execs);
   }
 

@@ -12,7 +12,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.SandboxRecord.Link;
-import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Provisions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -27,7 +27,7 @@ final class OneOffNetworks {
   private final NodeNetworks node;
 
   /// @param network null for the node's own
-  record Joined(NetworkSettings settings, ContainerOptions.@Nullable Network network) {}
+  record Joined(NetworkSettings settings, Provisions.@Nullable Network network) {}
 
   /// A container's addresses.
   ///
@@ -88,8 +88,7 @@ final class OneOffNetworks {
         ContainerEndpoints.addressed(wanted, given.all, attached, overlays::name),
         namespace == null
             ? null
-            : new ContainerOptions.Network(
-                namespace, attached.nameServers(), attached.addresses()));
+            : new Provisions.Network(namespace, attached.nameServers(), attached.addresses()));
   }
 
   /// Changes the networks of a container that has joined them, and its names in bridge networks.

@@ -1,11 +1,11 @@
 package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.RunOptions.require;
-import static java.util.Objects.requireNonNull;
 
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
@@ -103,8 +103,9 @@ final class OneOffRuns {
       runtime
           .access()
           .start(
-              task.withContainer(requireNonNull(task.container()).withNetwork(joined.network())),
+              task,
               record.getImage(),
+              Provisions.of(joined.network()),
               record.getHostConfig().getConsoleSizeList());
     } catch (IOException | RuntimeRejection | RuntimeException e) {
       // Attached and waiting clients must not wait for a start.

@@ -22,7 +22,6 @@ import dev.skein.proto.v1.Privileges;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Metadata;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
 import java.net.Inet4Address;
@@ -61,8 +60,8 @@ final class RunOptions {
         config.getStopSignal().isEmpty() ? Signal.TERM : Signal.parse(config.getStopSignal()),
         config.hasStopTimeout() ? grace(config.getStopTimeout()) : Defaults.STOP_GRACE_PERIOD,
         new Limits(host.getNanoCpus(), host.getMemory(), Math.max(0, host.getPidsLimit())),
-        Metadata.EMPTY,
-        ContainerOptions.of(spec).withLogDriver(log));
+        ByteString.EMPTY,
+        new ContainerOptions(spec, log));
   }
 
   /// @param seconds negative for no limit

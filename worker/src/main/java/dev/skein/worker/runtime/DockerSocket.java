@@ -49,12 +49,10 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
 
   /// The mounts that replace those of Docker's socket. If there are any, waits until the daemon
   /// listens.
-  public List<ContainerOptions.Bind> binds(ContainerSpec spec) {
+  public List<Provisions.Bind> binds(ContainerSpec spec) {
     return spec.getMountsList().stream()
         .filter(mount -> isAt(mount.getSource()) && standsInFor(Path.of(mount.getSource())))
-        .map(
-            mount ->
-                new ContainerOptions.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
+        .map(mount -> new Provisions.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
         .toList();
   }
 

@@ -5,19 +5,13 @@ import java.util.List;
 
 /// The features of a runtime on this node.
 ///
-/// @param runtime the runtime's name
 /// @param missing why it can't run any task here now and what to do, or "" when it can
 /// @param features the features that a user may request, and whether they are enforced here
-public record RuntimeDescription(String runtime, String missing, List<Feature> features) {
+public record RuntimeDescription(String missing, List<Feature> features) {
 
   /// Copies the list.
   public RuntimeDescription {
     features = List.copyOf(features);
-  }
-
-  /// The description of a runtime that can run tasks.
-  public RuntimeDescription(String runtime, List<Feature> features) {
-    this(runtime, "", features);
   }
 
   /// The feature's entry. Throws [IllegalArgumentException] for an unknown name.

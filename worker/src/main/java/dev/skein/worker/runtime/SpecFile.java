@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime;
 
+import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.process.Signal;
@@ -22,8 +23,7 @@ import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// A task's specification on disk, with the boot in which it was prepared: everything that the next
-/// daemon needs to adopt the task. Leaves out a container's network and binds, which only its start
-/// needs.
+/// daemon needs to adopt the task.
 ///
 /// @param bootId the id of the boot in which the task was prepared
 /// @param spec the task's specification
@@ -65,7 +65,7 @@ public record SpecFile(String bootId, TaskSpec spec) {
       out.writeLong(spec.limits().nanoCpus());
       out.writeLong(spec.limits().memoryBytes());
       out.writeLong(spec.limits().pids());
-      write(out, spec.metadata().toBytes());
+      write(out, spec.metadata().toByteArray());
       var options = spec.container();
       if (options != null) {
         // Last, because older daemons neither write nor read them.
@@ -124,11 +124,11 @@ public record SpecFile(String bootId, TaskSpec spec) {
         new Signal(in.readInt()),
         Duration.ofNanos(in.readLong()),
         new Limits(in.readLong(), in.readLong(), in.readLong()),
-        Metadata.of(bytes(in)),
+        ByteString.copyFrom(bytes(in)),
         in.available() == 0
             ? null
-            : ContainerOptions.of(ContainerSpec.parseFrom(bytes(in)))
-                .withLogDriver(DriverConfig.parseFrom(bytes(in))));
+            : new ContainerOptions(
+                ContainerSpec.parseFrom(bytes(in)), DriverConfig.parseFrom(bytes(in))));
   }
 
   private static void write(DataOutputStream out, String text) throws IOException {
@@ -136,6 +136,10 @@ public record SpecFile(String bootId, TaskSpec spec) {
   }
 
   private static void write(DataOutputStream out, byte[] bytes) throws IOException {
+    if (bytes.length > MAX_FIELD_BYTES) {
+      throw new IOException(
+          "a field of the task has " + bytes.length + " bytes; the limit is " + MAX_FIELD_BYTES);
+    }
     out.writeInt(bytes.length);
     out.write(bytes);
   }

@@ -2,19 +2,22 @@ package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Runs a node's tasks in one way. The agent moves a task through [#prepare], [#start], [#stop] and
-/// [#remove]; a runtime never restarts a task by itself.
+/// Runs a node's tasks in one way. The agent moves a task through [#fetch], the two handles that
+/// follow from it, [#stop] and [#remove]; a runtime never restarts a task by itself.
 ///
 /// Thread-safe, and calls for different tasks run in parallel; the caller orders the calls for one
 /// task. Every method may block for some milliseconds on files or processes, so call it from a
@@ -24,32 +27,31 @@ import org.jspecify.annotations.Nullable;
 /// same directory takes them over with [#adopt].
 public interface TaskRuntime extends AutoCloseable {
 
-  /// The name in task templates, for example `process`.
-  String name();
+  RuntimeKind kind();
 
   /// The features that this runtime enforces on this node, and the reasons for those that it can't.
   RuntimeDescription describe();
 
-  /// Fetches an image for a task that will be prepared next. May take minutes. Does nothing in a
-  /// runtime without images. Fails soon when its thread is interrupted.
+  /// Brings the image of a task here, if the runtime has images. May take minutes. Fails soon when
+  /// its thread is interrupted.
   ///
   /// @param progress receives progress messages now and then, on any thread
-  default void fetch(String taskId, String image, Consumer<String> progress) throws IOException {}
+  Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException;
 
-  /// Checks that the task can run here, and makes its files.
-  ///
-  /// Throws [RuntimeRejection] when this node can't run the specification. The message names the
-  /// invalid value and what to do. Nothing is left behind then.
-  void prepare(TaskSpec spec) throws RuntimeRejection, IOException;
+  /// A task whose image is here.
+  interface Fetched {
+    /// Checks that the task can run here, and makes its files.
+    ///
+    /// Throws [RuntimeRejection] when this node can't run the specification. The message names the
+    /// invalid value and what to do. Nothing is left behind then.
+    Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException;
+  }
 
-  /// Starts a prepared task and returns when its first process is about to execute the command. If
-  /// that fails, the task ends at once with code 126 or 127, and its log says why.
-  RunningTask start(TaskSpec spec) throws RuntimeRejection, IOException;
-
-  /// Starts a prepared task in a network namespace of its own.
-  default RunningTask start(TaskSpec spec, ContainerOptions.Network network)
-      throws RuntimeRejection, IOException {
-    return start(spec.withContainer(Objects.requireNonNull(spec.container()).withNetwork(network)));
+  /// A task that can start once. Its files stay until [#remove], whether or not it starts.
+  interface Prepared {
+    /// Returns when the task's first process is about to execute the command. If that fails, the
+    /// task ends at once with code 126 or 127, and its log says why.
+    RunningTask start(Provisions given) throws RuntimeRejection, IOException;
   }
 
   /// Takes over every task that an earlier runtime on this directory started, running or ended, by
@@ -57,8 +59,17 @@ public interface TaskRuntime extends AutoCloseable {
   /// leftovers without a task. Ends a task with damaged files; its exit says why.
   Map<String, RunningTask> adopt() throws IOException;
 
-  /// Sends a signal to the task's main process; does nothing when it has ended.
-  void signal(String taskId, Signal signal) throws IOException;
+  /// Whether the task was started here and is not removed.
+  boolean has(String taskId);
+
+  /// The runtime that [#has] a task. Throws [NoSuchFileException] if none has it.
+  static TaskRuntime holding(Collection<TaskRuntime> runtimes, String taskId)
+      throws NoSuchFileException {
+    return runtimes.stream()
+        .filter(runtime -> runtime.has(taskId))
+        .findFirst()
+        .orElseThrow(() -> new NoSuchFileException("task " + taskId + " is not on this node"));
+  }
 
   /// Sends `signal` to the main process, or [TaskSpec#stopSignal] when it is null, and kills the
   /// rest of the task after `grace`. Completes with the exit when the whole process tree has ended,
@@ -69,24 +80,42 @@ public interface TaskRuntime extends AutoCloseable {
   /// limits. Blocks until the command has ended or `timeout` is over, then kills every process that
   /// the command started.
   ///
-  /// Throws [java.nio.file.NoSuchFileException] for a task that does not run.
-  Execution exec(String taskId, List<String> command, Duration timeout)
-      throws RuntimeRejection, IOException, InterruptedException;
+  /// Throws [NoSuchFileException] for a task that does not run.
+  default Execution exec(String taskId, List<String> command, Duration timeout)
+      throws RuntimeRejection, IOException, InterruptedException {
+    throw new RuntimeRejection(kind().plural() + " can't run commands");
+  }
+
+  /// Starts a user's command in a task. A runtime with [RuntimeKind.Trait#EXEC] overrides both
+  /// forms.
+  ///
+  /// Throws [NoSuchFileException] for a task that does not run.
+  default UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+    throw new RuntimeRejection(kind().plural() + " can't run commands");
+  }
 
   /// Kills the rest of the task and removes its processes, cgroups, files and logs. Does nothing
   /// for an unknown task.
   void remove(String taskId) throws IOException;
 
-  /// The task's current usage. Throws [java.nio.file.NoSuchFileException] for an unknown task.
+  /// The task's current usage. Throws [NoSuchFileException] for an unknown task.
   TaskUsage usage(String taskId) throws IOException;
 
-  /// Reads the task's output. Throws [java.nio.file.NoSuchFileException] for an unknown task.
+  /// Reads the task's output. Throws [NoSuchFileException] for an unknown task.
   LogReader logs(String taskId, LogOptions options) throws IOException;
 
   /// What the user should know about tasks although they did not fail for it, by task id. Each
   /// warning says what to do.
   default Map<String, List<String>> warnings() throws IOException {
     return Map.of();
+  }
+
+  /// Ends and removes all tasks of a daemon that is gone for good, and everything else that the
+  /// runtime left on the machine. Call nothing else but [#close].
+  default void purge() throws IOException {
+    for (var task : adopt().keySet()) {
+      remove(task);
+    }
   }
 
   @Override

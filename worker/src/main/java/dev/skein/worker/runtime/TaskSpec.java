@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime;
 
+import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Defaults;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param stopGrace the time between the stop signal and the kill
 /// @param limits the task's resource limits
 /// @param metadata bytes that the runtime keeps for the agent and returns on adoption
-/// @param container a container's own options, or null for a process
+/// @param container null in a runtime without images
 public record TaskSpec(
     String id,
     List<String> command,
@@ -32,7 +33,7 @@ public record TaskSpec(
     Signal stopSignal,
     Duration stopGrace,
     Limits limits,
-    Metadata metadata,
+    ByteString metadata,
     @Nullable ContainerOptions container) {
 
   /// Copies the collections, keeping the environment's order.
@@ -52,7 +53,7 @@ public record TaskSpec(
         Signal.TERM,
         Defaults.STOP_GRACE_PERIOD,
         Limits.NONE,
-        Metadata.EMPTY,
+        ByteString.EMPTY,
         null);
   }
 
@@ -86,9 +87,20 @@ public record TaskSpec(
         id, command, env, workdir, user, stopSignal, stopGrace, limits, metadata, options);
   }
 
-  /// This task with other metadata.
-  public TaskSpec withMetadata(Metadata newMetadata) {
+  /// This task as it starts.
+  public TaskSpec with(Provisions given) {
+    var all = new LinkedHashMap<>(env);
+    all.putAll(given.env());
     return new TaskSpec(
-        id, command, env, workdir, user, stopSignal, stopGrace, limits, newMetadata, container);
+        id,
+        command,
+        all,
+        workdir,
+        user,
+        stopSignal,
+        stopGrace,
+        limits,
+        given.metadata(),
+        container);
   }
 }

@@ -1,10 +1,11 @@
 package dev.skein.worker.secret;
 
 import dev.skein.model.FileReference;
+import dev.skein.model.RuntimeKind.FileArrival;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.process.UserAccount;
@@ -64,39 +65,41 @@ public final class TaskFiles {
 
   /// Writes the files of a task that is about to start.
   ///
-  /// @return the spec with the mounts or variables that lead to them
-  public TaskSpec provide(TaskSpec spec) throws RuntimeRejection, IOException {
+  /// @return the provisions with the mounts or variables that lead to the files
+  public Provisions provide(TaskSpec spec, FileArrival arrival, Provisions given)
+      throws RuntimeRejection, IOException {
     var delivery = deliveries.remove(spec.id());
     if (delivery == null) {
-      return spec;
+      return given;
     }
     var directory = directories.create(spec.id());
-    var container = spec.container();
+    var env = spec.with(given).env();
     var written = new LinkedHashMap<Path, FileReference>();
     var bytes = 0L;
     for (var reference : delivery.references) {
-      var content = delivery.contents.of(reference, spec.env());
+      var content = delivery.contents.of(reference, env);
       bytes += content.size();
       if (bytes > BYTES_MAX) {
         throw new RuntimeRejection(
             "the task's secrets and configs exceed the limit of %d bytes".formatted(BYTES_MAX));
       }
       var file =
-          container == null
-              ? directory.resolve(reference.ofProcess())
-              : directory.resolve(Integer.toString(written.size()));
+          switch (arrival) {
+            case DIRECTORY -> directory.resolve(reference.ofProcess());
+            case MOUNTS -> directory.resolve(Integer.toString(written.size()));
+          };
       Files.createDirectories(file.getParent());
       written.put(Files.write(file, content.toByteArray()), reference);
     }
-    return container == null
-        ? forProcess(spec, directory, written)
-        : spec.withContainer(container.withBinds(binds(written)));
+    return switch (arrival) {
+      case DIRECTORY -> given.and(variables(spec, directory, written), List.of());
+      case MOUNTS -> given.and(Map.of(), binds(written));
+    };
   }
 
   /// The directory stays closed, so the modes count only inside the container.
-  private static List<ContainerOptions.Bind> binds(Map<Path, FileReference> files)
-      throws IOException {
-    var binds = new ArrayList<ContainerOptions.Bind>();
+  private static List<Provisions.Bind> binds(Map<Path, FileReference> files) throws IOException {
+    var binds = new ArrayList<Provisions.Bind>();
     for (var file : files.entrySet()) {
       var reference = file.getValue();
       grant(
@@ -104,7 +107,7 @@ public final class TaskFiles {
           number(reference.file().getUid()),
           number(reference.file().getGid()),
           reference.mode());
-      binds.add(new ContainerOptions.Bind(file.getKey(), reference.inContainer().toString(), true));
+      binds.add(new Provisions.Bind(file.getKey(), reference.inContainer().toString(), true));
     }
     return binds;
   }
@@ -115,10 +118,11 @@ public final class TaskFiles {
 
   /// A process shares the machine with other users, so only its own user may read its files. The
   /// directories stay the daemon's: no task can put a link there.
-  private static TaskSpec forProcess(TaskSpec spec, Path directory, Map<Path, FileReference> files)
+  private static Map<String, String> variables(
+      TaskSpec spec, Path directory, Map<Path, FileReference> files)
       throws RuntimeRejection, IOException {
     var user = UserAccount.resolve(spec.user(), UserAccount.self());
-    var env = new LinkedHashMap<>(spec.env());
+    var env = new LinkedHashMap<String, String>();
     for (var file : files.entrySet()) {
       var reference = file.getValue();
       grant(file.getKey(), user.uid(), user.gid(), reference.mode() & 0700);
@@ -131,7 +135,7 @@ public final class TaskFiles {
         Files.setAttribute(each, "unix:mode", 0755);
       }
     }
-    return spec.withEnv(env);
+    return env;
   }
 
   private static void grant(Path file, int uid, int gid, int mode) throws IOException {

@@ -204,7 +204,7 @@ public final class Lab implements AutoCloseable {
                   new Random(11),
                   Thread.ofVirtual().factory()),
               this::channel,
-              Map.of(runtime.name(), runtime),
+              Map.of(runtime.kind().id(), runtime),
               new SimulatedPorts(),
               table -> {
                 mesh = table;

@@ -89,7 +89,9 @@ final class LogsTest {
     var runtime =
         ProcessRuntime.open(
             ProcessRuntimeConfig.of(
-                directory.resolve(id), "logs-test-" + ProcessHandle.current().pid() + "-" + id),
+                directory.resolve(id),
+                "logs-test-" + ProcessHandle.current().pid() + "-" + id,
+                List.of()),
             InstantSource.system());
     runtimes.add(runtime);
     lab.node(id, dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);

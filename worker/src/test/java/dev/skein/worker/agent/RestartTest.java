@@ -56,7 +56,7 @@ final class RestartTest {
   private TaskRuntime openRuntime() throws IOException {
     return ProcessRuntime.open(
         ProcessRuntimeConfig.of(
-            directory.resolve("process"), "agent-test-" + ProcessHandle.current().pid()),
+            directory.resolve("process"), "agent-test-" + ProcessHandle.current().pid(), List.of()),
         InstantSource.system());
   }
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
+import dev.skein.model.RuntimeKind;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
@@ -23,6 +24,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A runtime whose tasks do nothing: they run from their start until they are stopped or ended.
@@ -61,16 +63,23 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public String name() {
-    return "process";
+  public RuntimeKind kind() {
+    return RuntimeKind.PROCESS;
   }
 
   @Override
   public RuntimeDescription describe() {
-    return new RuntimeDescription(name(), List.of());
+    return new RuntimeDescription("", List.of());
   }
 
   @Override
+  public Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException {
+    return spec -> {
+      prepare(spec);
+      return given -> start(spec.with(given));
+    };
+  }
+
   public void prepare(TaskSpec spec) throws RuntimeRejection {
     var command = spec.command().getFirst();
     if (command.equals(MISSING_COMMAND)) {
@@ -78,7 +87,6 @@ public class SimulatedRuntime implements TaskRuntime {
     }
   }
 
-  @Override
   public RunningTask start(TaskSpec spec) {
     var running = new RunningTask(spec, 1, Instant.EPOCH, new CompletableFuture<>());
     tasks.put(spec.id(), running);
@@ -91,7 +99,9 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public void signal(String taskId, Signal signal) {}
+  public boolean has(String taskId) {
+    return tasks.containsKey(taskId);
+  }
 
   @Override
   public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {

@@ -6,14 +6,13 @@ import dev.skein.worker.agent.task.WorkerTask;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// Builds a task's environment: the cluster's variables, its ports, then the user's own variables,
+/// Builds a task's environment: the cluster's variables, then the user's own variables,
 /// which win. Pure.
 final class TaskEnvironment {
 
   private TaskEnvironment() {}
 
-  /// @param ports the network's variables
-  static Map<String, String> of(WorkerTask known, String hostname, Map<String, String> ports) {
+  static Map<String, String> of(WorkerTask known, String hostname) {
     var assigned = known.assignment();
     var task = assigned.getTask();
     var env = new LinkedHashMap<String, String>();
@@ -28,7 +27,6 @@ final class TaskEnvironment {
         "SKEIN_TASK_NAME",
         "%s.%s.%s".formatted(assigned.getServiceName(), slot(task), task.getId()));
     env.put("SKEIN_STOP_GRACE_MS", Long.toString(known.stopGrace().toMillis()));
-    env.putAll(ports);
     env.putAll(genericResources(task));
     for (var variable : assigned.getSpec().getContainerSpec().getEnvList()) {
       var equals = variable.indexOf('=');

@@ -3,10 +3,10 @@ package dev.skein.worker.agent.effect;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
-import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -19,7 +19,6 @@ import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.secret.TaskFiles;
 import java.io.IOException;
 import java.time.Duration;
@@ -67,8 +66,8 @@ public final class TaskRunner {
   private final TaskFiles files;
   private final BiConsumer<String, TaskEvent> events;
   private final List<RunningTask> found = new ArrayList<>();
-  private final Map<String, Attachment> given = new ConcurrentHashMap<>();
-  private final Map<String, Future<WorkerTask>> fetches = new ConcurrentHashMap<>();
+  private final Map<String, Ready> ready = new ConcurrentHashMap<>();
+  private final Map<String, Future<TaskRuntime.Fetched>> fetches = new ConcurrentHashMap<>();
   private volatile boolean closed;
 
   /// How long one task may keep others waiting.
@@ -79,6 +78,12 @@ public final class TaskRunner {
     public static final Timeouts DEFAULT =
         new Timeouts(Duration.ofSeconds(10), Duration.ofMillis(50));
   }
+
+  /// A task between its preparation and its start.
+  ///
+  /// @param attached null if the task is attached only at its start
+  private record Ready(
+      TaskSpec spec, TaskRuntime.Prepared prepared, @Nullable Attachment attached) {}
 
   /// What was found running: the task as far as the runtime's own notes tell, and its process.
   public record Adopted(WorkerTask task, TaskEvent.Started started) {}
@@ -181,14 +186,12 @@ public final class TaskRunner {
   private void fetch(WorkerTask task) {
     var fetch =
         new FutureTask<>(
-            () -> {
-              runtime(task)
-                  .fetch(
-                      task.id(),
-                      task.spec().getContainerSpec().getImage(),
-                      progress -> events.accept(task.id(), new TaskEvent.Preparing(progress)));
-              return task;
-            });
+            () ->
+                runtime(task)
+                    .fetch(
+                        task.id(),
+                        task.spec().getContainerSpec().getImage(),
+                        progress -> events.accept(task.id(), new TaskEvent.Preparing(progress))));
     var _ = fetches.put(task.id(), fetch);
     // It may have been withdrawn before this fetch was known.
     stopUnwantedFetch(task.id());
@@ -204,7 +207,7 @@ public final class TaskRunner {
           inTurn(
               preparations,
               task,
-              () -> ifWanted(task, this::prepare),
+              () -> ifWanted(task, _ -> prepare(task, fetch.resultNow())),
               TaskEvent.PrepareFailed::new);
     }
   }
@@ -218,12 +221,14 @@ public final class TaskRunner {
     }
   }
 
-  private void prepare(WorkerTask task) {
+  private void prepare(WorkerTask task, TaskRuntime.Fetched fetched) {
     try {
+      var kind = runtime(task).kind();
       // The task that this one replaces may still have its host port, or the port that its image
       // listens on.
-      var early = hasHostPort(task) || !isProcess(task) ? expected(task) : attach(task);
-      runtime(task).prepare(spec(task, early));
+      var attached = hasHostPort(task) || kind.hasImage() ? null : attach(task, kind);
+      var spec = TaskSpecs.of(task, kind, hostname);
+      ready.put(task.id(), new Ready(spec, fetched.prepare(spec), attached));
       events.accept(task.id(), new TaskEvent.Prepared());
     } catch (RuntimeRejection | IOException | RuntimeException e) {
       detach(task.id());
@@ -233,10 +238,14 @@ public final class TaskRunner {
 
   private void start(WorkerTask task) {
     try {
-      var attached = attach(task);
-      var spec = files.provide(spec(task, attached));
-      var own = TaskSpecs.ownNetwork(attached);
-      var running = own == null ? runtime(task).start(spec) : runtime(task).start(spec, own);
+      var next = ready.remove(task.id());
+      if (next == null) {
+        throw new IOException("task " + task.id() + " was not prepared");
+      }
+      var kind = runtime(task).kind();
+      var attached = next.attached == null ? attach(task, kind) : next.attached;
+      var given = TaskSpecs.provisions(task, next.spec, attached);
+      var running = next.prepared.start(files.provide(next.spec, kind.files(), given));
       events.accept(task.id(), TaskEvent.Started.of(running, attached.ports()));
       watch(running);
     } catch (RuntimeRejection | IOException | RuntimeException e) {
@@ -245,52 +254,19 @@ public final class TaskRunner {
     }
   }
 
-  private TaskSpec spec(WorkerTask task, Attachment attached) throws RuntimeRejection {
-    return TaskSpecs.of(
-        task,
-        TaskEnvironment.of(task, hostname, TaskSpecs.portVariables(task, attached)),
-        withPorts(task.assignment(), attached.ports()));
-  }
-
-  private Attachment attach(WorkerTask task) throws IOException {
-    var before = given.get(task.id());
-    if (before != null) {
-      return before;
-    }
-    var attached = network.attach(TaskSpecs.attachRequest(task));
-    given.put(task.id(), attached);
-    return attached;
-  }
-
-  private static boolean isProcess(WorkerTask task) {
-    return task.spec().getRuntime().equals(ProcessRuntime.NAME);
+  private Attachment attach(WorkerTask task, RuntimeKind kind) throws IOException {
+    return network.attach(TaskSpecs.attachRequest(task, kind));
   }
 
   /// Takes the ports back of a task that runs no more, or never will.
   public void detach(String taskId) {
-    given.remove(taskId);
+    ready.remove(taskId);
     network.detach(taskId);
   }
 
   private static boolean hasHostPort(WorkerTask task) {
     return task.assignment().getPortsList().stream()
         .anyMatch(port -> port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST);
-  }
-
-  /// What a task with ports of the node itself is going to get: those ports.
-  private static Attachment expected(WorkerTask task) {
-    var host =
-        task.assignment().getPortsList().stream()
-            .filter(port -> port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST)
-            .toList();
-    return new Attachment("", host);
-  }
-
-  /// The assignment as the runtime keeps it: with the ports that the task was given.
-  private static AssignedTask withPorts(AssignedTask assigned, List<PortConfig> given) {
-    var task = assigned.getTask();
-    var status = task.getStatus().toBuilder().clearPorts().addAllPorts(given);
-    return assigned.toBuilder().setTask(task.toBuilder().setStatus(status)).build();
   }
 
   private void watch(RunningTask running) {
@@ -385,7 +361,7 @@ public final class TaskRunner {
     for (var runtime : runtimes.values()) {
       for (var running : runtime.adopt().values()) {
         found.add(running);
-        var assigned = noted(runtime.name(), running);
+        var assigned = noted(runtime.kind().id(), running);
         var given = assigned.getTask().getStatus().getPortsList();
         if (!running.exit().isDone()) {
           network.adopt(running.id(), given);
@@ -406,7 +382,7 @@ public final class TaskRunner {
 
   private static AssignedTask noted(String runtime, RunningTask running) {
     try {
-      var assigned = AssignedTask.parseFrom(running.spec().metadata().toBytes());
+      var assigned = AssignedTask.parseFrom(running.spec().metadata());
       if (assigned.getTask().getId().equals(running.id())) {
         return assigned;
       }

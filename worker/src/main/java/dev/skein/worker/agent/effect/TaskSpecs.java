@@ -1,68 +1,67 @@
 package dev.skein.worker.agent.effect;
 
+import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.Networks;
+import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Attachment;
-import dev.skein.proto.v1.AssignedTask;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.ContainerOptions;
-import dev.skein.worker.runtime.Metadata;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.process.ProcessRuntime;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.List;
+import java.util.function.Predicate;
 
 /// Converts the managers' task specifications for a runtime. Pure.
 final class TaskSpecs {
 
   private TaskSpecs() {}
 
-  /// @param env the task's whole environment
-  /// @param metadata data that the runtime keeps for the next agent
+  /// The task without its [#provisions].
+  ///
+  /// @param hostname the node's
   /// @throws RuntimeRejection naming the invalid value
-  static TaskSpec of(WorkerTask task, Map<String, String> env, AssignedTask metadata)
+  static TaskSpec of(WorkerTask task, RuntimeKind runtime, String hostname)
       throws RuntimeRejection {
     var container = task.spec().getContainerSpec();
     var command = new ArrayList<String>(container.getCommandList());
     command.addAll(container.getArgsList());
-    var isProcess = task.spec().getRuntime().equals(ProcessRuntime.NAME);
-    if (isProcess && command.isEmpty()) {
+    if (!runtime.hasImage() && command.isEmpty()) {
       throw new RuntimeRejection("the service names no command to run");
     }
     var limits = task.spec().getResources().getLimits();
     return new TaskSpec(
         task.id(),
         command,
-        env,
+        TaskEnvironment.of(task, hostname),
         container.getDir().isEmpty() ? null : container.getDir(),
         container.getUser().isEmpty() ? null : container.getUser(),
         stopSignal(task),
         task.stopGrace(),
         new Limits(limits.getNanoCpus(), limits.getMemoryBytes(), limits.getPids()),
-        Metadata.of(metadata.toByteArray()),
-        isProcess
-            ? null
-            : ContainerOptions.of(container).withLogDriver(task.spec().getLogDriver()));
+        ByteString.EMPTY,
+        runtime.hasImage() ? new ContainerOptions(container, task.spec().getLogDriver()) : null);
   }
 
-  /// Without a network in its spec a process shares the node's, and a container gets `bridge`.
-  static AttachRequest attachRequest(WorkerTask task) {
+  static AttachRequest attachRequest(WorkerTask task, RuntimeKind runtime) {
     var spec = task.spec();
-    var isContainer = !spec.getRuntime().equals(ProcessRuntime.NAME);
+    Predicate<String> joins =
+        network ->
+            spec.getNetworksCount() == 0
+                ? network.equals(runtime.defaultNetwork())
+                : Networks.joins(spec, network);
     var mode = Mode.OVERLAY;
-    if (spec.getNetworksCount() == 0) {
-      mode = isContainer ? Mode.BRIDGE : Mode.HOST;
-    } else if (Networks.joins(spec, Networks.HOST)) {
+    if (joins.test(Networks.HOST)) {
       mode = Mode.HOST;
-    } else if (Networks.joins(spec, Networks.NONE)) {
+    } else if (joins.test(Networks.NONE)) {
       mode = Mode.NONE;
-    } else if (Networks.joins(spec, Networks.BRIDGE)) {
+    } else if (joins.test(Networks.BRIDGE)) {
       mode = Mode.BRIDGE;
     }
     return new AttachRequest(
@@ -71,26 +70,31 @@ final class TaskSpecs {
         task.assignment().getTask().getAttachmentsList(),
         task.assignment().getPortsList(),
         // Images are made to listen where their makers chose.
-        isContainer,
+        runtime.hasImage(),
         spec.getContainerSpec().getDnsConfig().getNameserversList());
   }
 
-  /// A container with its own namespace gets no `PORT`: many images have one for another port than
-  /// the first published.
-  static Map<String, String> portVariables(WorkerTask task, Attachment attached) {
+  /// What follows from the task's attachment. The runtime keeps the assignment, with the ports that
+  /// the task was given, for the next agent.
+  ///
+  /// @param spec from [#of]; its variables win over the network's
+  static Provisions provisions(WorkerTask task, TaskSpec spec, Attachment attached) {
+    var namespace = attached.namespace();
     var variables = new LinkedHashMap<>(attached.environment());
-    if (attached.namespace() != null && !task.spec().getRuntime().equals(ProcessRuntime.NAME)) {
+    variables.keySet().removeAll(spec.env().keySet());
+    if (namespace != null && spec.container() != null) {
+      // Many images have a `PORT` for another port than the first published.
       variables.remove("PORT");
     }
-    return variables;
-  }
-
-  /// The namespace of an attachment; null on the node's network.
-  static ContainerOptions.@Nullable Network ownNetwork(Attachment attached) {
-    var namespace = attached.namespace();
-    return namespace == null
-        ? null
-        : new ContainerOptions.Network(namespace, attached.nameServers(), attached.addresses());
+    var noted = task.assignment().toBuilder();
+    noted.getTaskBuilder().getStatusBuilder().clearPorts().addAllPorts(attached.ports());
+    return new Provisions(
+        variables,
+        noted.build().toByteString(),
+        namespace == null
+            ? null
+            : new Provisions.Network(namespace, attached.nameServers(), attached.addresses()),
+        List.of());
   }
 
   /// The signal that asks the task to end.

@@ -2,14 +2,14 @@ package dev.skein.worker.runtime.container;
 
 import dev.skein.host.file.Rebinding;
 import dev.skein.host.process.Pipe;
-import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.RawReader;
 import java.io.IOException;
@@ -39,14 +39,19 @@ public final class ContainerAccess {
   }
 
   private final ContainerRuntime runtime;
-  private final ContainerTask.Services services;
+  private final Engine engine;
+  private final TaskServices services;
   private final Map<String, ContainerTask> tasks;
   private volatile Listener listener = new Listener() {};
   private volatile DockerSocket dockerSocket = DockerSocket.OFF;
 
   ContainerAccess(
-      ContainerRuntime runtime, ContainerTask.Services services, Map<String, ContainerTask> tasks) {
+      ContainerRuntime runtime,
+      Engine engine,
+      TaskServices services,
+      Map<String, ContainerTask> tasks) {
     this.runtime = runtime;
+    this.engine = engine;
     this.services = services;
     this.tasks = tasks;
   }
@@ -67,9 +72,9 @@ public final class ContainerAccess {
     return listener;
   }
 
-  ContainerOptions withSocket(ContainerOptions options) throws IOException {
-    dockerSocket.makeMountPoint(options.spec());
-    return options.withBinds(dockerSocket.binds(options.spec()));
+  List<Provisions.Bind> socketBinds(ContainerSpec container) throws IOException {
+    dockerSocket.makeMountPoint(container);
+    return dockerSocket.binds(container);
   }
 
   /// Replaces the dead socket of an earlier daemon in an adopted container.
@@ -110,7 +115,7 @@ public final class ContainerAccess {
 
   /// A container's specification with the defaults of its image.
   public TaskSpec complete(TaskSpec spec, String imageId) throws IOException, RuntimeRejection {
-    return OciSpec.merge(spec, image(imageId));
+    return OciSpec.withBaseEnvironment(OciSpec.merge(spec, image(imageId)), null);
   }
 
   private Image image(String ref) throws IOException {
@@ -124,19 +129,9 @@ public final class ContainerAccess {
   /// Starts a one-off container: a new one, or an ended one with its files and log.
   ///
   /// @param size its terminal's rows and columns, or empty
-  public void start(TaskSpec spec, String imageId, List<Integer> size)
+  public void start(TaskSpec spec, String imageId, Provisions given, List<Integer> size)
       throws IOException, RuntimeRejection {
-    runtime.prepareOneOff(spec, image(imageId));
-    runtime.start(spec, size);
-  }
-
-  /// Starts a user's command in a container.
-  public UserCommand start(ExecRun run) throws IOException, RuntimeRejection {
-    if (runtime.find(run.getTarget()).exit().isDone()) {
-      throw new NoSuchFileException("container " + run.getTarget() + " is not running");
-    }
-    return ContainerCommand.start(
-        services.engine(), run, runtime.directory(run.getTarget()).path());
+    runtime.start(runtime.prepareOneOff(spec, image(imageId)), given, size);
   }
 
   /// The node's numbers of the container's processes.
@@ -147,25 +142,23 @@ public final class ContainerAccess {
   /// Opens the root of a container; empty unless it runs.
   public Optional<ContainerRoot> runningRoot(String id) throws IOException {
     var task = tasks.get(id);
-    return task == null || task.exit().isDone()
-        ? Optional.empty()
-        : ContainerRoot.ofRunning(task, services);
+    return task == null || !task.runs() ? Optional.empty() : ContainerRoot.ofRunning(task, engine);
   }
 
   /// Opens the root of a one-off container that does not run, and must not start meanwhile.
   public ContainerRoot stoppedRoot(TaskSpec spec, String imageId)
       throws IOException, RuntimeRejection {
-    return ContainerRoot.ofStopped(runtime, services, spec, image(imageId));
+    return ContainerRoot.ofStopped(runtime, engine, runtime.prepareOneOff(spec, image(imageId)));
   }
 
   /// The file that receives the container's standard output once it has started.
   public Path outputFile(String id) {
-    return runtime.directory(id).log().resolve(LogStream.STDOUT.fileName());
+    return services.directory(id).log().resolve(LogStream.STDOUT.fileName());
   }
 
   /// Where the container's next output will begin, even if it was never started.
   public Map<LogStream, Long> outputEnds(String id) {
-    var log = runtime.directory(id).log();
+    var log = services.directory(id).log();
     return Stream.of(LogStream.values())
         .collect(
             Collectors.toMap(
@@ -179,16 +172,16 @@ public final class ContainerAccess {
 
   /// Opens the standard input of a container that has one.
   public Pipe input(String id) throws IOException {
-    return Pipe.to(runtime.directory(id).stdin());
+    return Pipe.to(services.directory(id).stdin());
   }
 
   /// Lets the container's input end when all pipes of [#input] are closed.
   public void releaseInput(String id) throws IOException {
-    ContainerCommand.releaseInput(services.engine(), runtime.find(id).main());
+    ContainerCommand.releaseInput(engine, runtime.find(id).process());
   }
 
   /// Sets the size of the container's terminal.
   public void resize(String id, TerminalSize size) throws IOException {
-    ContainerCommand.resizeTerminal(services.engine(), runtime.find(id).main(), size);
+    ContainerCommand.resizeTerminal(engine, runtime.find(id).process(), size);
   }
 }

@@ -22,27 +22,25 @@ public final class ContainerRoot implements AutoCloseable {
   /// runc insists on a command that exists, and an image may have none.
   private static final List<String> ANY_COMMAND = List.of("/proc/self/exe");
 
-  private final ContainerTask.Services services;
+  private final Engine engine;
   private final TaskSpec spec;
   private final PinnedFile root;
   private final boolean twin;
 
-  private ContainerRoot(ContainerTask.Services services, TaskSpec spec, long pid, boolean twin)
-      throws IOException {
-    this.services = services;
+  private ContainerRoot(Engine engine, TaskSpec spec, long pid, boolean twin) throws IOException {
+    this.engine = engine;
     this.spec = spec;
     this.twin = twin;
     root = PinnedFile.open(Path.of("/proc/" + pid + "/root"));
   }
 
   /// Empty if the container has ended.
-  static Optional<ContainerRoot> ofRunning(ContainerTask task, ContainerTask.Services services)
-      throws IOException {
+  static Optional<ContainerRoot> ofRunning(ContainerTask task, Engine engine) throws IOException {
     var pid = task.sharedView().pid();
     try {
-      var opened = new ContainerRoot(services, task.spec(), pid, false);
+      var opened = new ContainerRoot(engine, task.spec(), pid, false);
       // Another process may have its number by now.
-      if (services.containment().processes(task.id(), null).contains(pid)) {
+      if (task.processes().contains(pid)) {
         return Optional.of(opened);
       }
       opened.close();
@@ -54,38 +52,35 @@ public final class ContainerRoot implements AutoCloseable {
 
   /// The container must not start until the root is closed.
   static ContainerRoot ofStopped(
-      ContainerRuntime runtime, ContainerTask.Services services, TaskSpec spec, Image image)
+      ContainerRuntime runtime, Engine engine, ContainerRuntime.Furnished ready)
       throws IOException, RuntimeRejection {
-    var id = twin(spec);
-    var whole = OciSpec.merge(spec, image);
-    var options = OciSpec.options(whole);
+    var whole = ready.spec();
+    var id = twin(whole);
+    var container = OciSpec.container(whole);
     var bare =
         ContainerSpec.newBuilder()
             .addAllCommand(ANY_COMMAND)
-            .setReadOnly(options.spec().getReadOnly())
+            .setReadOnly(container.getReadOnly())
             .build();
     var idle =
         TaskSpec.of(id, ANY_COMMAND)
             .withWorkdir(whole.workdir())
             .withContainer(ContainerOptions.of(bare));
-    runtime.prepareOneOff(spec, image);
-    var ready = runtime.takePrepared(spec.id());
     try (var staged = runtime.stagedMounts()) {
       ready.mounts().stage(staged);
-      var made = OciSpec.of(idle, new ContainerUser(0, 0, Set.of()), runtime.cgroup(id), false);
-      ready.mounts().apply(made, List.of(), runtime.access().withSocket(options).binds());
+      var made =
+          OciSpec.of(idle, null, new ContainerUser(0, 0, Set.of()), runtime.cgroup(id), false);
+      ready.mounts().apply(made, List.of(), runtime.access().socketBinds(container));
       var pid =
-          services
-              .engine()
-              .create(
-                  id,
-                  image.name(),
-                  made,
-                  CreateTaskRequest.newBuilder().addAllRootfs(ready.files()));
+          engine.create(
+              id,
+              ready.image().name(),
+              made,
+              CreateTaskRequest.newBuilder().addAllRootfs(ready.files()));
       ready.mounts().verify(pid);
-      return new ContainerRoot(services, whole, pid, true);
+      return new ContainerRoot(engine, whole, pid, true);
     } catch (IOException | RuntimeRejection | RuntimeException e) {
-      services.engine().removeButFiles(id);
+      engine.removeButFiles(id);
       throw e;
     }
   }
@@ -104,7 +99,7 @@ public final class ContainerRoot implements AutoCloseable {
     if (name == null || name.isEmpty()) {
       return List.of();
     }
-    var user = ContainerUser.resolve(name, List.of(), services.engine().files(spec.id()));
+    var user = ContainerUser.resolve(name, List.of(), engine.files(spec.id()));
     return List.of(user.uid(), user.gid());
   }
 
@@ -112,7 +107,7 @@ public final class ContainerRoot implements AutoCloseable {
   public void close() throws IOException {
     root.close();
     if (twin) {
-      services.engine().removeButFiles(twin(spec));
+      engine.removeButFiles(twin(spec));
     }
   }
 }

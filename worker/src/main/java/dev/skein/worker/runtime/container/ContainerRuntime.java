@@ -1,34 +1,29 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
-import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.Containments;
 import dev.skein.host.cgroup.Feature;
-import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.SetAside;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.host.process.ProcessWatcher;
-import dev.skein.host.process.Signal;
 import dev.skein.model.RegistryAuths;
 import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.Execution;
-import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.SpecFile;
-import dev.skein.worker.runtime.Stopping;
+import dev.skein.worker.runtime.SupervisingRuntime;
 import dev.skein.worker.runtime.TaskDirectory;
-import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.log.LogKeeper;
-import dev.skein.worker.runtime.log.LogOptions;
-import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.volume.CopyUp;
@@ -45,9 +40,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -58,59 +50,37 @@ import org.slf4j.LoggerFactory;
 /// Runs tasks as containers, through the machine's containerd. Whether there is one may change at
 /// any time: [#describe] says what holds now. Containers run on without the daemon, and without
 /// containerd.
-public final class ContainerRuntime implements TaskRuntime {
-
-  /// The runtime's name in task templates.
-  public static final String NAME = RuntimeKind.CONTAINER.id();
+public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerRuntime.class);
-
-  private final Path tasksDirectory;
 
   /// Names the containerd that has this daemon's containers, so that they can be found later.
   private final Path socketNote;
 
   private final String daemonId;
-  private final String bootId;
   private final Engine engine;
-  private final Containment containment;
-  private final LogKeeper logs;
-  private final InstantSource clock;
   private final Registries registries;
   private volatile Function<String, RegistryAuth> logins = _ -> RegistryAuths.NONE;
-  private final AtomicBoolean closed = new AtomicBoolean();
-  private final ContainerTask.Services services;
-  private final Map<String, Image> fetched = new ConcurrentHashMap<>();
-  private final Map<String, Prepared> prepared = new ConcurrentHashMap<>();
-  private final Map<String, ContainerTask> tasks = new ConcurrentHashMap<>();
   private final VolumeStore volumes;
   private final Leftovers leftovers;
   private final ContainerAccess access;
   private final AtomicLong joined = new AtomicLong();
   private @Nullable ImageStore images;
 
-  /// What a task waits with for its start.
-  record Prepared(Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
-
-  private ContainerRuntime(ContainerRuntimeConfig config, InstantSource clock) throws IOException {
-    tasksDirectory = config.directory().resolve("tasks");
-    // Containers may outlive their directory.
-    if (Files.exists(tasksDirectory) || Files.exists(config.directory().resolve("socket"))) {
-      SetAside.unlessDirectory(tasksDirectory);
-    }
+  private ContainerRuntime(ContainerRuntimeConfig config, TaskServices services)
+      throws IOException {
+    super(services);
     daemonId = config.daemonId();
-    registries = new Registries(config.dockerConfig(), System.getenv());
-    bootId = ProcFs.bootId();
-    this.clock = clock;
     socketNote = config.directory().resolve("socket");
+    // Containers may outlive their directory.
+    if (Files.exists(services.tasksDirectory()) || Files.exists(socketNote)) {
+      SetAside.unlessDirectory(services.tasksDirectory());
+    }
+    registries = new Registries(config.dockerConfig(), System.getenv());
     engine = new Engine(sockets(config), "skein-" + daemonId);
-    containment = Containments.detect(group(daemonId));
-    logs = new LogKeeper(config.logs(), clock);
-    services =
-        new ContainerTask.Services(engine, containment, logs, ProcessWatcher.open(), clock, closed);
-    volumes = new VolumeStore(config.volumes(), clock);
-    access = new ContainerAccess(this, services, tasks);
-    leftovers = new Leftovers(tasksDirectory, services, volumes);
+    volumes = new VolumeStore(config.volumes(), services.clock());
+    access = new ContainerAccess(this, engine, services, tasks);
+    leftovers = new Leftovers(engine, services, volumes);
   }
 
   private List<Path> sockets(ContainerRuntimeConfig config) {
@@ -135,7 +105,14 @@ public final class ContainerRuntime implements TaskRuntime {
   /// @param clock dates log lines
   public static ContainerRuntime open(ContainerRuntimeConfig config, InstantSource clock)
       throws IOException {
-    return new ContainerRuntime(config, clock);
+    var containment = Containments.detect(group(config.daemonId()));
+    var services = TaskServices.open(config.directory(), containment, config.logs(), clock);
+    try {
+      return new ContainerRuntime(config, services);
+    } catch (IOException | RuntimeException e) {
+      services.close();
+      throw e;
+    }
   }
 
   /// The way of the node's API into containers.
@@ -149,24 +126,24 @@ public final class ContainerRuntime implements TaskRuntime {
   }
 
   @Override
-  public String name() {
-    return NAME;
+  public RuntimeKind kind() {
+    return RuntimeKind.CONTAINER;
   }
 
   @Override
   public RuntimeDescription describe() {
     var missing = engine.missing();
     if (!missing.isEmpty()) {
-      return new RuntimeDescription(NAME, missing, List.of());
+      return new RuntimeDescription(missing, List.of());
     }
     var features = new ArrayList<Feature>();
-    for (var feature : containment.features()) {
+    for (var feature : services.containment().features()) {
       if (!feature.name().equals(Feature.PROCESS_TREE)) {
         features.add(feature);
       }
     }
     features.add(new Feature(Feature.PROCESS_TREE, true, "a pid namespace"));
-    return new RuntimeDescription(NAME, features);
+    return new RuntimeDescription("", features);
   }
 
   Registries registries() {
@@ -187,117 +164,108 @@ public final class ContainerRuntime implements TaskRuntime {
     if (images == null) {
       // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
-      SetAside.unlessDirectory(tasksDirectory);
+      SetAside.unlessDirectory(services.tasksDirectory());
       CheckedFile.write(socketNote, socket, true);
-      images = new ImageStore(engine.containerd(), registries, clock);
+      images = new ImageStore(engine.containerd(), registries, services.clock());
     }
     return images;
   }
 
   @Override
-  public void fetch(String taskId, String image, Consumer<String> progress) throws IOException {
-    fetched.put(
-        taskId, images().get(image, new ImageStore.Waiter(() -> logins.apply(taskId), progress)));
+  public Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException {
+    var fetched = images().get(image, new ImageStore.Waiter(() -> logins.apply(taskId), progress));
+    return spec -> {
+      var container = prepare(OciSpec.merge(spec, fetched), fetched);
+      return given -> start(container, given, List.of());
+    };
   }
 
-  @Override
-  public void prepare(TaskSpec spec) throws RuntimeRejection, IOException {
-    var directory = directory(spec.id());
-    if (tasks.containsKey(spec.id()) || prepared.containsKey(spec.id())) {
-      throw new RuntimeRejection("task " + spec.id() + " exists on this node already");
-    }
-    var image = fetched.get(spec.id());
-    if (image == null) {
-      throw new IOException("the image of task " + spec.id() + " was not fetched");
+  /// A container that has its files and can start.
+  ///
+  /// @param spec with the defaults of its image
+  record Furnished(
+      TaskSpec spec, Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
+
+  private Furnished prepare(TaskSpec whole, Image image) throws RuntimeRejection, IOException {
+    var id = whole.id();
+    if (has(id)) {
+      throw new RuntimeRejection("task " + id + " exists on this node already");
     }
     // An earlier daemon may have prepared it.
-    remove(spec.id());
-    var whole = OciSpec.merge(spec, image);
+    remove(id);
     try {
-      directory.create(new SpecFile(bootId, whole), 0, 0);
-      var files = engine.files(spec.id(), image.snapshot());
-      furnish(whole, image, files);
+      services.directory(id).create(new SpecFile(services.bootId(), whole), 0, 0);
+      return furnish(whole, image, engine.files(id, image.snapshot()));
     } catch (IOException | RuntimeException | RuntimeRejection e) {
-      remove(spec.id());
+      remove(id);
       throw e;
     }
   }
 
   /// Prepares a one-off container. One that has ended or was prepared before keeps its files and
   /// log.
-  void prepareOneOff(TaskSpec spec, Image image) throws RuntimeRejection, IOException {
-    if (tasks.containsKey(spec.id())
-        || (Files.exists(directory(spec.id()).spec()) && engine.snapshots().contains(spec.id()))) {
-      engine.removeButFiles(spec.id());
-      furnish(OciSpec.merge(spec, image), image, engine.files(spec.id()));
-    } else {
-      fetched.put(spec.id(), image);
-      prepare(spec);
+  Furnished prepareOneOff(TaskSpec spec, Image image) throws RuntimeRejection, IOException {
+    var id = spec.id();
+    var whole = OciSpec.merge(spec, image);
+    if (has(id)
+        || (Files.exists(services.directory(id).spec()) && engine.snapshots().contains(id))) {
+      engine.removeButFiles(id);
+      return furnish(whole, image, engine.files(id));
     }
+    return prepare(whole, image);
   }
 
-  private void furnish(TaskSpec whole, Image image, List<Mount> files)
+  private Furnished furnish(TaskSpec whole, Image image, List<Mount> files)
       throws RuntimeRejection, IOException {
-    var options = OciSpec.options(whole);
+    var container = OciSpec.container(whole);
     var user =
         ContainerUser.resolve(
-            whole.user() == null ? "" : whole.user(), options.spec().getGroupsList(), files);
-    var copyUp = new CopyUp(volumes, ContainerUser.layers(files), directory(whole.id()).work());
-    var mounts = new TaskMounts(whole.id(), options.spec(), copyUp);
-    prepared.put(whole.id(), new Prepared(image, user, files, mounts));
-  }
-
-  @Override
-  public RunningTask start(TaskSpec spec) throws RuntimeRejection, IOException {
-    return start(spec, List.of());
+            whole.user() == null ? "" : whole.user(), container.getGroupsList(), files);
+    var copyUp =
+        new CopyUp(volumes, ContainerUser.layers(files), services.directory(whole.id()).work());
+    return new Furnished(whole, image, user, files, new TaskMounts(whole.id(), container, copyUp));
   }
 
   /// @param size the rows and columns of its terminal, or empty
-  RunningTask start(TaskSpec spec, List<Integer> size) throws RuntimeRejection, IOException {
-    var ready = takePrepared(spec.id());
-    var directory = directory(spec.id());
-    var whole = OciSpec.merge(spec, ready.image);
-    var log = services.follow(directory, spec);
+  RunningTask start(Furnished ready, Provisions given, List<Integer> size)
+      throws RuntimeRejection, IOException {
+    var spec = OciSpec.withBaseEnvironment(ready.spec, given.network()).with(given);
+    var id = spec.id();
+    var container = OciSpec.container(spec);
+    var directory = services.directory(id);
+    var log = services.follow(spec);
     try (var staged = stagedMounts();
         var streams = new ContainerStreams()) {
       ready.mounts.stage(staged);
-      var options = access.withSocket(OciSpec.options(whole));
-      var made = OciSpec.of(whole, ready.user, cgroup(spec.id()), containment.limitsSwap());
+      var binds = given.and(Map.of(), access.socketBinds(container)).binds();
+      var made =
+          OciSpec.of(
+              spec, given.network(), ready.user, cgroup(id), services.containment().limitsSwap());
       ready.mounts.apply(
-          made, HostFiles.write(directory.work(), spec.id(), options), options.binds());
+          made, HostFiles.write(directory.work(), id, container, given.network()), binds);
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
-      for (var warning : Confinement.cutLimits(options.spec())) {
+      for (var warning : Confinement.cutLimits(container)) {
         log.say(warning);
       }
-      var request = streams.open(directory, log, options.spec());
-      var pid =
-          engine.create(spec.id(), ready.image.name(), made, request.addAllRootfs(ready.files));
+      var request = streams.open(directory, log, container);
+      var pid = engine.create(id, ready.image.name(), made, request.addAllRootfs(ready.files));
       ready.mounts.verify(pid);
-      ContainerStreams.share(pid, options.spec());
+      ContainerStreams.share(pid, container);
       var main = ProcFs.stat(pid).map(ProcessStat::id).orElseGet(() -> new ProcessId(pid, 0));
-      // With the ports that it has by now.
-      new SpecFile(bootId, whole).write(directory.spec());
+      new SpecFile(services.bootId(), spec).write(directory.spec());
       directory.forgetExit();
       directory.noteStarted(new TaskDirectory.Started(main, main));
-      var task = new ContainerTask(whole, directory, pid, log, services);
+      var task = new ContainerTask(spec, pid, log, engine, services);
       var unknown = started(task);
-      tasks.put(spec.id(), task);
+      tasks.put(id, task);
       access.listener().started(task.view());
       task.watch(unknown);
       return task.view();
     } catch (IOException | RuntimeException | RuntimeRejection e) {
-      logs.end(log);
-      engine.retire(spec.id());
+      services.logs().end(log);
+      engine.retire(id);
       throw e;
     }
-  }
-
-  Prepared takePrepared(String taskId) throws IOException {
-    var ready = prepared.remove(taskId);
-    if (ready == null) {
-      throw new IOException("task " + taskId + " was not prepared");
-    }
-    return ready;
   }
 
   StagedMounts stagedMounts() {
@@ -313,7 +281,7 @@ public final class ContainerRuntime implements TaskRuntime {
   /// ended; else null.
   private @Nullable String started(ContainerTask task) throws IOException {
     try {
-      engine.start(task.main());
+      engine.start(task.process());
       return null;
     } catch (ContainerdException e) {
       if (!e.isUnknown()) {
@@ -326,148 +294,82 @@ public final class ContainerRuntime implements TaskRuntime {
   @Override
   public Map<String, RunningTask> adopt() throws IOException {
     var found = new HashMap<String, RunningTask>();
-    if (!Files.exists(tasksDirectory)) {
+    if (!Files.exists(services.tasksDirectory())) {
       return found;
     }
-    new StagedMounts(daemonId).sweep();
+    stagedMounts().sweep();
     Thread.ofVirtual().name("apparmor").start(Confinement::renewProfile);
-    try (var entries = Files.newDirectoryStream(tasksDirectory)) {
-      for (var path : entries) {
-        var directory = new TaskDirectory(path);
-        if (path.toString().endsWith(SetAside.SUFFIX)) {
-          continue;
-        }
-        if (directory.isSilent()) {
-          // A one-off container may have been given files before its first start.
-          if (!ContainerAccess.isOneOff(directory.id())) {
-            leftovers.addUnstarted(directory);
-          }
-        } else {
-          var task = ContainerTask.adopt(directory, bootId, services);
-          tasks.put(task.id(), task);
-          found.put(task.id(), task.view());
-        }
+    var unstarted = new ArrayList<TaskDirectory>();
+    for (var directory : services.directories()) {
+      if (!directory.isSilent()) {
+        var task = ContainerTask.adopt(directory, engine, services);
+        tasks.put(task.id(), task);
+        found.put(task.id(), task.view());
+      } else if (!ContainerAccess.isOneOff(directory.id())) {
+        // A one-off container may have been given files before its first start.
+        unstarted.add(directory);
       }
     }
     found.keySet().removeIf(ContainerAccess::isOneOff);
+    removeLater(unstarted);
     Thread.ofVirtual().name("container-leftovers").start(leftovers::sweep);
     return found;
   }
 
   @Override
-  public void signal(String taskId, Signal signal) throws IOException {
-    engine.kill(find(taskId).main(), signal, false);
-  }
-
-  @Override
-  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
-    return Stopping.begin(() -> stopNow(find(taskId), signal, grace));
-  }
-
-  private Exit stopNow(ContainerTask task, @Nullable Signal signal, Duration grace)
-      throws IOException, InterruptedException {
-    return new Stopping(
-            task.id(),
-            task.exit(),
-            () -> signal(task.id(), signal == null ? task.spec().stopSignal() : signal),
-            () -> engine.kill(task.main(), Signal.KILL, true),
-            () -> containment.processes(task.id(), null).toString())
-        .run(grace);
-  }
-
-  @Override
-  public Execution exec(String taskId, List<String> command, Duration timeout)
-      throws IOException, InterruptedException {
-    var task = find(taskId);
-    if (task.exit().isDone()) {
-      throw new NoSuchFileException("task " + taskId + " does not run");
-    }
-    var id = "probe-" + clock.instant().toEpochMilli() + "-" + joined.incrementAndGet();
+  public Execution exec(String taskId, List<String> command, Duration timeout) throws IOException {
+    findRunning(taskId);
+    var id = "probe-" + services.clock().millis() + "-" + joined.incrementAndGet();
     return new JoinedProcess(engine, taskId, id, daemonId)
-        .run(command, directory(taskId).path(), timeout);
+        .run(command, services.directory(taskId).path(), timeout);
+  }
+
+  @Override
+  public UserCommand exec(ExecRun run) throws IOException, RuntimeRejection {
+    if (!find(run.getTarget()).runs()) {
+      throw new NoSuchFileException("container " + run.getTarget() + " is not running");
+    }
+    return ContainerCommand.start(engine, run, services.directory(run.getTarget()).path());
   }
 
   @Override
   public void remove(String taskId) throws IOException {
-    fetched.remove(taskId);
-    prepared.remove(taskId);
-    leftovers.removeUnstarted(taskId);
-    var directory = directory(taskId);
-    if (!Files.exists(directory.path())) {
-      return;
-    }
     var task = tasks.get(taskId);
-    if (task != null && !task.exit().isDone()) {
-      try {
-        stopNow(task, Signal.KILL, Duration.ZERO);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        throw new IOException("interrupted while removing task " + taskId, e);
-      }
-    }
-    leftovers.remove(directory);
-    var removed = tasks.remove(taskId);
-    if (removed != null) {
-      access.listener().removed(removed.view());
+    super.remove(taskId);
+    if (task != null) {
+      access.listener().removed(task.view());
     }
   }
 
-  /// Ends and removes all containers of this daemon, its images and its namespace. Call nothing
-  /// else but [#close].
+  @Override
+  protected void removeTraces(TaskDirectory directory) throws IOException {
+    if (Files.exists(directory.path())) {
+      leftovers.remove(directory);
+    }
+  }
+
+  /// Also removes the daemon's images and its namespace.
+  @Override
   public void purge() throws IOException {
-    closed.set(true);
+    services.closed().set(true);
     // It writes into the directories that go.
-    logs.close();
-    if (Files.exists(tasksDirectory)) {
-      new StagedMounts(daemonId).sweep();
+    services.logs().close();
+    if (Files.exists(services.tasksDirectory())) {
+      stagedMounts().sweep();
       leftovers.purge();
       Files.deleteIfExists(socketNote);
     }
   }
 
   @Override
-  public TaskUsage usage(String taskId) throws IOException {
-    return find(taskId).exit().isDone() ? TaskUsage.NONE : containment.usage(taskId, null);
-  }
-
-  @Override
-  public LogReader logs(String taskId, LogOptions options) throws IOException {
-    return find(taskId).log().read(options);
-  }
-
-  @Override
-  public Map<String, List<String>> warnings() throws IOException {
-    var warnings = new HashMap<String, List<String>>();
-    for (var task : tasks.values()) {
-      warnings.put(task.id(), task.warnings());
-    }
-    return warnings;
-  }
-
-  @Override
   public void close() {
-    closed.set(true);
+    super.close();
     engine.close();
-    services.watcher().close();
-    logs.close();
     try {
-      containment.tidy();
-      // runc made some in hierarchies that processes need not join.
+      // runc made cgroups in hierarchies that processes need not join.
       Containments.sweep();
     } catch (IOException e) {
       LOG.warn("cannot remove the empty cgroups of this daemon", e);
     }
-  }
-
-  ContainerTask find(String taskId) throws NoSuchFileException {
-    var task = tasks.get(taskId);
-    if (task == null) {
-      throw new NoSuchFileException("task " + taskId + " is not on this node");
-    }
-    return task;
-  }
-
-  TaskDirectory directory(String taskId) {
-    return new TaskDirectory(tasksDirectory.resolve(taskId));
   }
 }

@@ -1,28 +1,20 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.ProcessRequest;
-import dev.skein.host.cgroup.Containment;
-import dev.skein.host.process.ProcessWatcher;
-import dev.skein.proto.v1.DriverConfig;
+import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.SpecFile;
+import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.TaskWarnings;
-import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.oci.Confinement;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -31,52 +23,21 @@ import org.slf4j.LoggerFactory;
 
 /// A started container, and how its end becomes known: containerd is asked for it, and asked again
 /// if it was away. The container does not need containerd to run.
-final class ContainerTask {
+final class ContainerTask extends StartedTask {
 
   private static final Logger LOG = LoggerFactory.getLogger(ContainerTask.class);
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final String RESTARTED = "the node restarted while it ran";
 
-  private final TaskSpec spec;
-  private final TaskDirectory directory;
-  private final long pid;
-  private final Instant startedAt;
-  private final TaskLog log;
-  private final Services services;
+  private final Engine engine;
   private final List<LogRelay> relays;
-  private final CompletableFuture<Exit> exit = new CompletableFuture<>();
   private volatile boolean adopted;
 
-  /// What all tasks of a runtime share.
-  ///
-  /// @param closed set when the runtime was closed and must not act on tasks any more
-  record Services(
-      Engine engine,
-      Containment containment,
-      LogKeeper logs,
-      ProcessWatcher watcher,
-      InstantSource clock,
-      AtomicBoolean closed) {
-
-    /// Opens a task's log, with the size that its options ask for.
-    TaskLog follow(TaskDirectory directory, TaskSpec spec) throws IOException {
-      var options = spec.container();
-      return logs.follow(
-          directory.log(),
-          directory.times(),
-          options == null ? DriverConfig.getDefaultInstance() : options.logDriver());
-    }
-  }
-
   /// @param pid the first process, or 0 if unknown
-  ContainerTask(TaskSpec spec, TaskDirectory directory, long pid, TaskLog log, Services services)
+  ContainerTask(TaskSpec spec, long pid, TaskLog log, Engine engine, TaskServices services)
       throws IOException {
-    this.spec = spec;
-    this.directory = directory;
-    this.pid = pid;
-    this.log = log;
-    this.services = services;
-    startedAt = directory.startedAt();
+    super(spec, pid, log, services);
+    this.engine = engine;
     relays =
         Stream.of(LogStream.values())
             .map(stream -> new LogRelay(directory, log, stream))
@@ -87,51 +48,34 @@ final class ContainerTask {
     }
   }
 
-  String id() {
-    return spec.id();
+  /// The task's first process, as containerd knows it.
+  ProcessRequest process() {
+    return ProcessRequest.newBuilder().setContainerId(id()).build();
   }
 
-  TaskSpec spec() {
-    return spec;
+  @Override
+  protected void signal(Signal signal) throws IOException {
+    engine.kill(process(), signal, false);
   }
 
-  TaskLog log() {
-    return log;
+  @Override
+  protected void kill() throws IOException {
+    engine.kill(process(), Signal.KILL, true);
   }
 
-  CompletableFuture<Exit> exit() {
-    return exit;
-  }
-
-  /// See [TaskRuntime#warnings].
-  List<String> warnings() throws IOException {
-    var warnings =
-        new ArrayList<>(TaskWarnings.of(id(), log, services.containment(), !exit.isDone()));
-    var options = spec.container();
-    if (options != null && !exit.isDone()) {
+  @Override
+  protected List<String> warnings() throws IOException {
+    var warnings = super.warnings();
+    var options = spec().container();
+    if (options != null && runs()) {
       warnings.addAll(Confinement.cutLimits(options.spec()));
     }
     return warnings;
   }
 
-  /// The task's first process, as containerd knows it.
-  ProcessRequest main() {
-    return ProcessRequest.newBuilder().setContainerId(id()).build();
-  }
-
-  /// What the runtime's callers see, with a copy of the future so that none can complete it.
-  RunningTask view() {
-    return new RunningTask(spec, pid, startedAt, exit.copy());
-  }
-
-  /// As [#view], for frequent callers: each copy of the future would stay in memory until the end.
-  RunningTask sharedView() {
-    return new RunningTask(spec, pid, startedAt, exit);
-  }
-
   /// Takes over a container of an earlier daemon, which may have died before it started it.
   /// Ends one with damaged files.
-  static ContainerTask adopt(TaskDirectory directory, String bootId, Services services)
+  static ContainerTask adopt(TaskDirectory directory, Engine engine, TaskServices services)
       throws IOException {
     directory.mend();
     var spec = TaskSpec.of(directory.id(), List.of());
@@ -141,7 +85,7 @@ final class ContainerTask {
     try {
       var file = SpecFile.read(directory.spec());
       spec = file.spec();
-      sameBoot = file.bootId().equals(bootId);
+      sameBoot = file.bootId().equals(services.bootId());
       pid = directory.started().map(started -> started.main().pid()).orElse(0L);
       // containerd still knows how the container ends.
       directory.renewExit();
@@ -149,8 +93,7 @@ final class ContainerTask {
       damage = String.valueOf(e.getMessage());
       LOG.warn("task {} can't be taken over and is ended: {}", directory.id(), damage);
     }
-    var log = services.follow(directory, spec);
-    var task = new ContainerTask(spec, directory, pid, log, services);
+    var task = new ContainerTask(spec, pid, services.follow(spec), engine, services);
     if (sameBoot) {
       task.adopted = true;
       task.watch(damage);
@@ -206,12 +149,12 @@ final class ContainerTask {
   /// Afterwards nothing of the container runs, and all that it wrote has left the shim.
   private void retire(Exit how) throws IOException {
     if (how.lost()) {
-      services.engine().retire(id());
+      engine.retire(id());
       return;
     }
-    services.engine().removeEnded(main());
+    engine.removeEnded(process());
     try {
-      services.engine().retire(id());
+      engine.retire(id());
     } catch (IOException e) {
       // containerd removes nothing while its disk is full, and the replacement must not wait.
       LOG.warn("the files of task {} stay until it is removed: {}", id(), e.getMessage());
@@ -232,10 +175,10 @@ final class ContainerTask {
   private Exit end() throws IOException {
     if (!directory.hasEnded()) {
       try {
-        if (adopted && services.engine().isUnstarted(main())) {
-          services.engine().start(main());
+        if (adopted && engine.isUnstarted(process())) {
+          engine.start(process());
         }
-        var status = services.engine().await(main(), null).getExitStatus();
+        var status = engine.await(process(), null).getExitStatus();
         return note(status, services.containment().oomKilled(id()));
       } catch (ContainerdException e) {
         if (!e.isNotFound()) {

@@ -3,16 +3,14 @@ package dev.skein.worker.runtime.container;
 import dev.skein.host.file.FileTree;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,41 +24,15 @@ final class Leftovers {
   private static final Duration RETRY = Duration.ofSeconds(5);
 
   private final Path tasksDirectory;
-  private final ContainerTask.Services services;
   private final Engine engine;
+  private final TaskServices services;
   private final VolumeStore volumes;
 
-  /// Tasks that an earlier daemon prepared and never started.
-  private final Map<String, TaskDirectory> unstarted = new ConcurrentHashMap<>();
-
-  Leftovers(Path tasksDirectory, ContainerTask.Services services, VolumeStore volumes) {
-    this.tasksDirectory = tasksDirectory;
+  Leftovers(Engine engine, TaskServices services, VolumeStore volumes) {
+    this.engine = engine;
     this.services = services;
     this.volumes = volumes;
-    engine = services.engine();
-  }
-
-  void addUnstarted(TaskDirectory directory) {
-    unstarted.put(directory.id(), directory);
-  }
-
-  /// Removes what an earlier daemon prepared of a task. Returns when it is gone, even if another
-  /// thread removes it.
-  void removeUnstarted(String taskId) throws IOException {
-    try {
-      unstarted.computeIfPresent(
-          taskId,
-          (_, directory) -> {
-            try {
-              remove(directory);
-              return null;
-            } catch (IOException e) {
-              throw new UncheckedIOException(e);
-            }
-          });
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
-    }
+    tasksDirectory = services.tasksDirectory();
   }
 
   /// Removes everything of a task, with its anonymous volumes.
@@ -100,9 +72,7 @@ final class Leftovers {
 
   private boolean swept(String id) {
     try {
-      if (unstarted.containsKey(id)) {
-        removeUnstarted(id);
-      } else if (isNoTask(id)) {
+      if (isNoTask(id)) {
         LOG.info("removing the container {}, which is no task any more", id);
         removeContainer(id);
       }
@@ -119,8 +89,7 @@ final class Leftovers {
   }
 
   private Set<String> traces() throws IOException {
-    var ids = new HashSet<>(unstarted.keySet());
-    ids.addAll(engine.containers());
+    var ids = new HashSet<>(engine.containers());
     ids.addAll(engine.snapshots());
     ids.addAll(services.containment().traces().taskIds());
     return ids;

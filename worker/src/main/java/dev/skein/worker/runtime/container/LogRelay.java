@@ -6,6 +6,7 @@ import dev.skein.host.process.Priority;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
@@ -128,7 +129,7 @@ final class LogRelay {
   }
 
   /// Replaces the relay whenever it is killed, until its stream has ended.
-  void watch(ContainerTask.Services services) {
+  void watch(TaskServices services) {
     try {
       var runs = RUNS.matcher(read());
       if (runs.matches()) {
@@ -142,7 +143,7 @@ final class LogRelay {
     Thread.ofVirtual().name("log-relay").start(() -> gone(services));
   }
 
-  private void gone(ContainerTask.Services services) {
+  private void gone(TaskServices services) {
     while (!services.closed().get()) {
       try {
         if (!exists() || read().startsWith(ENDED)) {

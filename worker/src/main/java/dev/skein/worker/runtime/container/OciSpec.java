@@ -8,7 +8,9 @@ import dev.skein.host.cgroup.Limits;
 import dev.skein.host.process.Signal;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Provisions.Network;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.oci.Confinement;
@@ -20,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// What a container is made of, as runc is told (the OCI runtime specification): the image's word,
 /// the service's where it has one, and Docker's defaults for the rest. What never varies stands in
@@ -74,29 +77,44 @@ final class OciSpec {
       var spec = ImageDefaults.fill(options.spec(), image);
       ContainerSettings.check(spec, options.logDriver());
       Mounts.check(spec.getMountsList());
-      return options.withSpec(spec);
+      return new ContainerOptions(spec, options.logDriver());
     } catch (IllegalArgumentException e) {
       throw new RuntimeRejection(String.valueOf(e.getMessage()));
     }
   }
 
-  static ContainerOptions options(TaskSpec task) {
+  private static ContainerOptions options(TaskSpec task) {
     return Objects.requireNonNull(task.container(), "a container has an image");
+  }
+
+  static ContainerSpec container(TaskSpec task) {
+    return options(task).spec();
+  }
+
+  /// The task with the variables that every container has, unless it sets or unsets them. The host
+  /// name depends on the network, so this is not part of [#merge].
+  static TaskSpec withBaseEnvironment(TaskSpec task, @Nullable Network network) {
+    var environment = new LinkedHashMap<String, String>();
+    environment.put("PATH", PATH);
+    environment.put("HOSTNAME", HostFiles.hostname(task.id(), container(task), network));
+    if (container(task).getTty()) {
+      environment.put("TERM", "xterm");
+    }
+    return task.withEnv(overridden(environment, task));
   }
 
   private static Map<String, String> environment(TaskSpec task, Image image) {
     var environment = new LinkedHashMap<String, String>();
-    environment.put("PATH", PATH);
-    environment.put("HOSTNAME", HostFiles.hostname(task.id(), options(task)));
-    if (options(task).spec().getTty()) {
-      environment.put("TERM", "xterm");
-    }
     for (var variable : image.list("Env")) {
       var parts = variable.split("=", 2);
       environment.put(parts[0], parts.length > 1 ? parts[1] : "");
     }
-    // A name without a value unsets the image's variable.
-    options(task).spec().getEnvList().forEach(environment::remove);
+    return overridden(environment, task);
+  }
+
+  private static Map<String, String> overridden(Map<String, String> environment, TaskSpec task) {
+    // A name without a value unsets the variable.
+    container(task).getEnvList().forEach(environment::remove);
     environment.putAll(task.env());
     return environment;
   }
@@ -119,22 +137,27 @@ final class OciSpec {
   /// @param task as [#merge] returned it
   /// @param cgroup the path below the top of each hierarchy
   /// @param limitsSwap whether the kernel can; if not, runc 1.1 fails on a limit for swap
-  static JsonObject of(TaskSpec task, ContainerUser user, String cgroup, boolean limitsSwap)
+  static JsonObject of(
+      TaskSpec task,
+      @Nullable Network network,
+      ContainerUser user,
+      String cgroup,
+      boolean limitsSwap)
       throws RuntimeRejection, IOException {
     var spec = OciJson.base();
-    spec.addProperty("hostname", HostFiles.hostname(task.id(), options(task)));
+    spec.addProperty("hostname", HostFiles.hostname(task.id(), container(task), network));
     fill(spec.getAsJsonObject("process"), task, user);
-    Confinement.apply(options(task).spec(), spec);
+    Confinement.apply(container(task), spec);
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);
-    connect(linux, options(task));
+    connect(linux, container(task), network);
     limit(linux.getAsJsonObject("resources"), task.limits(), limitsSwap);
     return spec;
   }
 
-  private static void connect(JsonObject linux, ContainerOptions options) {
+  private static void connect(
+      JsonObject linux, ContainerSpec container, @Nullable Network network) {
     var sysctls = new JsonObject();
-    var network = options.network();
     if (network != null) {
       var namespace = new JsonObject();
       namespace.addProperty("type", "network");
@@ -144,7 +167,7 @@ final class OciSpec {
       sysctls.addProperty("net.ipv4.ip_unprivileged_port_start", "0");
       sysctls.addProperty("net.ipv4.ping_group_range", "0 2147483647");
     }
-    options.spec().getSysctlsMap().forEach(sysctls::addProperty);
+    container.getSysctlsMap().forEach(sysctls::addProperty);
     linux.add("sysctl", sysctls);
   }
 
@@ -156,7 +179,7 @@ final class OciSpec {
     user.groups().forEach(groups::add);
     account.add("additionalGids", groups);
     process.add("user", account);
-    var container = options(task).spec();
+    var container = container(task);
     process.addProperty("terminal", container.getTty());
     process.add("args", array(container.getInit() ? Init.around(task.command()) : task.command()));
     process.add(

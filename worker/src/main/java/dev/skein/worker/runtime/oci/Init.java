@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.oci;
 
-import dev.skein.worker.runtime.ContainerOptions.Bind;
+import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.util.List;
 import java.util.stream.Stream;

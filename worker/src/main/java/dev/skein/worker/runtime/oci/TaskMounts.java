@@ -7,7 +7,7 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
-import dev.skein.worker.runtime.ContainerOptions.Bind;
+import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.FileSystemSource;

@@ -1,15 +1,13 @@
 package dev.skein.worker.runtime.process;
 
 import dev.skein.host.cgroup.Traces;
-import dev.skein.host.file.SetAside;
 import dev.skein.host.process.ProcFs;
 import dev.skein.worker.runtime.SpecFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -26,14 +24,9 @@ final class Adoption {
 
   private static final Logger LOG = LoggerFactory.getLogger(Adoption.class);
 
-  private final Path tasksDirectory;
-  private final String bootId;
-  private final SupervisedTask.Services services;
+  private final TaskServices services;
 
-  /// @param bootId the machine's current boot; tasks from an earlier one no longer run
-  Adoption(Path tasksDirectory, String bootId, SupervisedTask.Services services) {
-    this.tasksDirectory = tasksDirectory;
-    this.bootId = bootId;
+  Adoption(TaskServices services) {
     this.services = services;
   }
 
@@ -44,7 +37,7 @@ final class Adoption {
   record Found(List<SupervisedTask> tasks, List<TaskDirectory> leftovers) {}
 
   Found run() throws IOException {
-    var directories = directories();
+    var directories = services.directories();
     StartInFlight.await(directories);
     var traces = services.containment().traces();
     var adopted = new ArrayList<SupervisedTask>();
@@ -71,18 +64,6 @@ final class Adoption {
     return new Found(adopted, leftovers);
   }
 
-  private List<TaskDirectory> directories() throws IOException {
-    var found = new ArrayList<TaskDirectory>();
-    try (var entries = Files.newDirectoryStream(tasksDirectory)) {
-      for (var path : entries) {
-        if (!path.getFileName().toString().endsWith(SetAside.SUFFIX)) {
-          found.add(new TaskDirectory(path));
-        }
-      }
-    }
-    return found;
-  }
-
   /// The task, or null when it was never started.
   private @Nullable SupervisedTask adopt(TaskDirectory directory, Traces traces)
       throws IOException {
@@ -107,12 +88,12 @@ final class Adoption {
     } catch (IOException e) {
       damage = e.getMessage();
     }
-    TaskSpec spec = null;
+    var spec = TaskSpec.of(directory.id(), List.of());
     var sameBoot = true;
     try {
       var file = SpecFile.read(directory.spec());
       spec = file.spec();
-      sameBoot = file.bootId().equals(bootId);
+      sameBoot = file.bootId().equals(services.bootId());
     } catch (IOException e) {
       damage = e.getMessage();
     }
@@ -123,12 +104,9 @@ final class Adoption {
     // A process that is just starting may not have its mark yet.
     var mayRun = traces.mayRun(directory.id(), main) || (main != null && ProcFs.alive(main));
     return new SupervisedTask(
-        spec == null ? TaskSpec.of(directory.id(), List.of()) : spec,
-        directory,
+        spec,
         sameBoot ? started : null,
-        mayRun
-            ? services.logs().follow(directory.log(), directory.times())
-            : services.logs().ended(directory.log(), directory.times()),
+        mayRun ? services.follow(spec) : services.logs().ended(directory.log(), directory.times()),
         services,
         mayRun,
         damage);

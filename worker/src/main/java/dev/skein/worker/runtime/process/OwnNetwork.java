@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.process;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.dns.ResolverOptions;
-import dev.skein.worker.runtime.ContainerOptions.Network;
+import dev.skein.worker.runtime.Provisions.Network;
 import dev.skein.worker.runtime.TaskDirectory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -38,12 +38,7 @@ public record ProcessRuntimeConfig(
   }
 
   /// The usual configuration.
-  public static ProcessRuntimeConfig of(Path directory, String daemonId) {
-    return new ProcessRuntimeConfig(directory, daemonId, LogPolicy.DEFAULT, true);
-  }
-
-  /// A copy with other [#programs].
-  public ProcessRuntimeConfig withPrograms(List<Path> directories) {
-    return new ProcessRuntimeConfig(directory, daemonId, logs, cgroups, directories);
+  public static ProcessRuntimeConfig of(Path directory, String daemonId, List<Path> programs) {
+    return new ProcessRuntimeConfig(directory, daemonId, LogPolicy.DEFAULT, true, programs);
   }
 }

@@ -1,24 +1,18 @@
 package dev.skein.worker.runtime.process;
 
-import dev.skein.host.cgroup.Containment;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
-import dev.skein.host.process.ProcessWatcher;
+import dev.skein.host.process.Signal;
+import dev.skein.host.process.Signals;
 import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.StartedTask;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
-import dev.skein.worker.runtime.TaskWarnings;
-import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.List;
 import java.util.OptionalInt;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,93 +22,46 @@ import org.slf4j.LoggerFactory;
 /// exit code is lost.
 ///
 /// The methods that handle the end run on the watcher's threads, one after another.
-final class SupervisedTask {
+final class SupervisedTask extends StartedTask {
 
   private static final Logger LOG = LoggerFactory.getLogger(SupervisedTask.class);
 
-  private final TaskSpec spec;
-  private final TaskDirectory directory;
   private final TaskDirectory.@Nullable Started started;
-  private final Instant startedAt;
-  private final TaskLog log;
-  private final Services services;
   private final boolean mayRun;
   private final @Nullable String damage;
-  private final CompletableFuture<Exit> exit = new CompletableFuture<>();
-
-  /// A task that has just been started.
-  SupervisedTask(
-      TaskSpec spec,
-      TaskDirectory directory,
-      TaskDirectory.Started started,
-      TaskLog log,
-      Services services)
-      throws IOException {
-    this(spec, directory, started, log, services, true, null);
-  }
 
   /// @param started the processes, or null when the machine has restarted since
   /// @param mayRun whether the task may have processes
   /// @param damage why the task can't go on, or null
   SupervisedTask(
       TaskSpec spec,
-      TaskDirectory directory,
       TaskDirectory.@Nullable Started started,
       TaskLog log,
-      Services services,
+      TaskServices services,
       boolean mayRun,
       @Nullable String damage)
       throws IOException {
-    this.spec = spec;
-    this.directory = directory;
+    super(spec, started == null ? 0 : started.main().pid(), log, services);
     this.started = started;
-    this.log = log;
-    this.services = services;
     this.mayRun = mayRun;
     this.damage = damage;
-    startedAt = directory.startedAt();
   }
 
-  /// The services that all tasks of a runtime share.
-  ///
-  /// @param closed set when the runtime is closed and must no longer act on tasks
-  record Services(
-      Containment containment,
-      ProcessWatcher watcher,
-      LogKeeper logs,
-      InstantSource clock,
-      AtomicBoolean closed) {}
-
-  String id() {
-    return spec.id();
-  }
-
-  TaskSpec spec() {
-    return spec;
-  }
-
-  TaskLog log() {
-    return log;
-  }
-
-  CompletableFuture<Exit> exit() {
-    return exit;
-  }
-
-  /// See [TaskRuntime#warnings].
-  List<String> warnings() throws IOException {
-    return TaskWarnings.of(id(), log, services.containment(), !exit.isDone());
-  }
-
-  @Nullable ProcessId main() {
+  @Override
+  public @Nullable ProcessId main() {
     return started == null ? null : started.main();
   }
 
-  /// The task for the runtime's callers. Its future is a copy, so that callers can't end the task
-  /// by completing it.
-  RunningTask view() {
-    return new RunningTask(
-        spec, started == null ? 0 : started.main().pid(), startedAt, exit.copy());
+  @Override
+  protected void signal(Signal signal) throws IOException {
+    if (started != null && runs()) {
+      Signals.send(started.main(), signal);
+    }
+  }
+
+  @Override
+  protected void kill() throws IOException {
+    services.containment().killAll(id(), main(), TaskRuntime.KILL_TIMEOUT);
   }
 
   /// Starts to watch the task.
@@ -164,7 +111,7 @@ final class SupervisedTask {
     var ownEnd = damage == null || hasEnded();
     try {
       if (mayRun && !services.containment().killAll(id(), main(), TaskRuntime.KILL_TIMEOUT)) {
-        left = "; processes of it cannot be killed: " + remaining();
+        left = "; processes of it cannot be killed: " + processes();
       }
       services.logs().end(log);
     } catch (IOException e) {
@@ -196,10 +143,5 @@ final class SupervisedTask {
       LOG.warn("the exit code of task {} is lost: {}", id(), e.getMessage());
       return Exit.lost(e.getMessage() + left, false, services.clock().instant());
     }
-  }
-
-  /// The ids of the remaining processes, for messages.
-  String remaining() throws IOException {
-    return services.containment().processes(id(), main()).toString();
   }
 }

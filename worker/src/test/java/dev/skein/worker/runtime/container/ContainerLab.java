@@ -8,8 +8,10 @@ import dev.skein.host.process.Awaiting;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -123,9 +125,12 @@ final class ContainerLab {
     return Path.of("/proc", Long.toString(pid(id)), "root");
   }
 
+  TaskDirectory directoryOf(String id) {
+    return new TaskDirectory(directory.resolve("tasks/tasks").resolve(id));
+  }
+
   private long pid(String id) throws IOException {
-    var task = new TaskDirectory(directory.resolve("tasks/tasks").resolve(id));
-    return task.started().orElseThrow().main().pid();
+    return directoryOf(id).started().orElseThrow().main().pid();
   }
 
   /// Packs a directory as a layer.
@@ -135,17 +140,20 @@ final class ContainerLab {
   }
 
   static TaskSpec task(String id, String image, String... command) {
-    return TaskSpec.of(id, List.of(command)).withContainer(ContainerOptions.of(image));
+    return TaskSpec.of(id, List.of(command))
+        .withContainer(ContainerOptions.of(ContainerSpec.newBuilder().setImage(image).build()));
   }
 
-  void prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
-    runtime.fetch(spec.id(), OciSpec.options(spec).spec().getImage(), progress);
-    runtime.prepare(spec);
+  TaskRuntime.Prepared prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
+    return runtime.fetch(spec.id(), OciSpec.container(spec).getImage(), progress).prepare(spec);
   }
 
   RunningTask run(TaskSpec spec) throws Exception {
-    prepare(spec, progress -> {});
-    return runtime.start(spec);
+    return run(spec, Provisions.of(null));
+  }
+
+  RunningTask run(TaskSpec spec, Provisions given) throws Exception {
+    return prepare(spec, progress -> {}).start(given);
   }
 
   RunningTask shell(String id, String script) throws Exception {

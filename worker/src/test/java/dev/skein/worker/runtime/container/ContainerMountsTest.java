@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.wiring.Uplinks;
-import dev.skein.worker.runtime.ContainerOptions;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.volume.FileSystemSource;
 import dev.skein.worker.volume.StagedMounts;
@@ -162,8 +162,8 @@ class ContainerMountsTest {
             "stat -c %d /v /sys; grep node /etc/hosts");
     var namespace = Namespace.create(lab.directory.resolve("apart"));
     try {
-      var network = new ContainerOptions.Network(namespace.file(), List.of(), List.of());
-      ContainerLab.exitOf(lab.run(task.withContainer(OciSpec.options(task).withNetwork(network))));
+      var network = new Provisions.Network(namespace.file(), List.of(), List.of());
+      ContainerLab.exitOf(lab.run(task, Provisions.of(network)));
       assertThat(lab.lines("apart"))
           .hasSize(3)
           .doesNotHaveDuplicates()
@@ -201,10 +201,10 @@ class ContainerMountsTest {
   @Test
   void anExitIsToldEvenIfTheDiskIsFull() throws Exception {
     var task = ContainerLab.script("full", lab.image, "", "exit 3");
-    lab.prepare(task, _ -> {});
+    var prepared = lab.prepare(task, _ -> {});
     Files.createSymbolicLink(
-        lab.runtime().directory("full").path().resolve("exit.next"), Path.of("/dev/full"));
-    assertThat(ContainerLab.exitOf(lab.runtime().start(task)).code()).isEqualTo(3);
+        lab.directoryOf("full").path().resolve("exit.next"), Path.of("/dev/full"));
+    assertThat(ContainerLab.exitOf(prepared.start(Provisions.of(null))).code()).isEqualTo(3);
     lab.runtime().remove("full");
   }
 
@@ -252,9 +252,9 @@ class ContainerMountsTest {
             linked,
             "hostname: 'box' mounts {type: MOUNT_TYPE_TMPFS target: '/var/run'}",
             "cat /run/secrets/a /etc/hostname; stat -fc %T /run");
-    var binds = List.of(new ContainerOptions.Bind(secret, "/run/secrets/a", true));
+    var binds = List.of(new Provisions.Bind(secret, "/run/secrets/a", true));
     try {
-      ContainerLab.exitOf(lab.run(task.withContainer(OciSpec.options(task).withBinds(binds))));
+      ContainerLab.exitOf(lab.run(task, Provisions.of(null).and(Map.of(), binds)));
       assertThat(lab.lines("linked")).containsExactly("told", "box", "tmpfs");
     } finally {
       lab.runtime().remove("linked");

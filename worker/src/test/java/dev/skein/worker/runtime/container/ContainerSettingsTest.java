@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.cgroup.Limits;
 import dev.skein.proto.v1.DriverConfig;
+import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -104,9 +105,9 @@ class ContainerSettingsTest {
   void aMemoryLimitCoversSwapOnlyWhereTheKernelCountsIt() throws Exception {
     var task = ContainerLab.task("swap", lab.image, "true").withLimits(new Limits(0, 16 << 20, 0));
     var user = new ContainerUser(0, 0, Set.of());
-    assertThat(OciSpec.of(task, user, "/", true).toString())
+    assertThat(OciSpec.of(task, null, user, "/", true).toString())
         .contains("\"memory\":{\"limit\":16777216,\"swap\":16777216}");
-    assertThat(OciSpec.of(task, user, "/", false).toString())
+    assertThat(OciSpec.of(task, null, user, "/", false).toString())
         .contains("\"memory\":{\"limit\":16777216}");
   }
 
@@ -193,7 +194,7 @@ class ContainerSettingsTest {
 
     var adopted = Objects.requireNonNull(lab.runtime().adopt().get("checked"));
 
-    var merged = OciSpec.options(adopted.spec()).spec().getHealthcheck();
+    var merged = OciSpec.container(adopted.spec()).getHealthcheck();
     assertThat(merged.getTestList()).containsExactly("CMD", "true");
     assertThat(merged.getInterval().getSeconds()).isEqualTo(2);
     assertThat(merged.getRetries()).isEqualTo(2);
@@ -204,7 +205,7 @@ class ContainerSettingsTest {
     var task = ContainerLab.script("talker", lab.image, "", "seq 200000; sleep 1000");
     var driver =
         DriverConfig.newBuilder().putOptions("max-size", "100k").putOptions("max-file", "2");
-    lab.run(task.withContainer(OciSpec.options(task).withLogDriver(driver.build())));
+    lab.run(task.withContainer(new ContainerOptions(OciSpec.container(task), driver.build())));
 
     lab.awaitLine("talker", "200000");
     ContainerLab.await(() -> lab.lines("talker").size() < 30_000);

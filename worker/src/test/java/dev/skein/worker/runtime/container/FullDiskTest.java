@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogPolicy;
 import java.io.IOException;
@@ -87,7 +88,7 @@ class FullDiskTest {
   }
 
   private static List<ProcessStat> relays(String id) throws IOException {
-    var directory = lab.runtime().directory(id).path();
+    var directory = lab.directoryOf(id).path();
     return ProcFs.processes().stream()
         .filter(
             it -> ProcFs.variable(it.pid(), "SKEIN_RELAY").orElse("").startsWith(directory + "/"))
@@ -148,7 +149,7 @@ class FullDiskTest {
     lab.awaitLine("orphan", "before");
     lab.withoutRuntime(
         () -> {
-          var fifo = lab.runtime().directory("orphan").path().resolve("stdout.fifo");
+          var fifo = lab.directoryOf("orphan").path().resolve("stdout.fifo");
           assertThat(new ProcessTree("SKEIN_RELAY=" + fifo, null).kill()).isTrue();
         });
 
@@ -165,7 +166,9 @@ class FullDiskTest {
     var id = "a".repeat(64);
     var spec = ContainerLab.script(id, lab.image, "tty: true", "echo run");
     ContainerLab.exitOf(lab.run(spec));
-    lab.runtime().access().start(spec, lab.runtime().access().imageId(lab.image), List.of());
+    lab.runtime()
+        .access()
+        .start(spec, lab.runtime().access().imageId(lab.image), Provisions.of(null), List.of());
     ContainerLab.exitOf(lab.runtime().access().find(id).orElseThrow());
     assertThat(lines(id)).containsExactly("run", "run");
     lab.runtime().remove(id);

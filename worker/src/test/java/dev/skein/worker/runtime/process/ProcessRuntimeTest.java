@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Feature;
 import dev.skein.host.cgroup.Limits;
 import dev.skein.host.process.ProcFs;
@@ -9,7 +10,7 @@ import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
 import dev.skein.worker.runtime.Exit;
-import dev.skein.worker.runtime.Metadata;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -22,6 +23,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
@@ -265,16 +267,16 @@ class ProcessRuntimeTest {
   @Test
   void aTaskThatEndedUnwatchedIsAdoptedWithItsCode() throws Exception {
     try (var lab = new RuntimeLab(true)) {
-      var spec =
-          TaskSpec.of("ended", List.of("sh", "-c", "echo out; echo err >&2; exit 42"))
-              .withMetadata(Metadata.of(new byte[] {1, 2, 3}));
-      var task = lab.run(spec);
+      var spec = TaskSpec.of("ended", List.of("sh", "-c", "echo out; echo err >&2; exit 42"));
+      var given =
+          new Provisions(Map.of("PORT", "80"), ByteString.copyFromUtf8("noted"), null, List.of());
+      var task = lab.runtime().prepare(spec).start(given);
       lab.runtime().close();
       RuntimeLab.await(() -> ProcFs.stat(task.pid()).isEmpty());
 
       var adopted = lab.reopen().adopt();
       assertThat(adopted).containsOnlyKeys("ended");
-      assertThat(Objects.requireNonNull(adopted.get("ended")).spec()).isEqualTo(spec);
+      assertThat(Objects.requireNonNull(adopted.get("ended")).spec()).isEqualTo(spec.with(given));
       var exit = RuntimeLab.exitOf(adopted.get("ended"));
       assertThat(exit.code()).isEqualTo(42);
       assertThat(exit.at()).isBetween(task.startedAt(), Instant.now());

@@ -7,6 +7,7 @@ import dev.skein.host.process.Awaiting;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -65,8 +66,7 @@ final class RuntimeLab implements AutoCloseable {
   }
 
   RunningTask run(TaskSpec spec) throws Exception {
-    runtime.prepare(spec);
-    return runtime.start(spec);
+    return runtime.prepare(spec).start(Provisions.of(null));
   }
 
   RunningTask shell(String id, String script) throws Exception {

@@ -1,0 +1,121 @@
+package dev.skein.worker.runtime;
+
+import dev.skein.host.cgroup.Containment;
+import dev.skein.host.process.ProcessId;
+import dev.skein.host.process.Signal;
+import dev.skein.worker.runtime.log.TaskLog;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A task of a [SupervisingRuntime], from its start until it is removed. A subclass sends the
+/// signals, and completes [#exit] when the task has no process left. Thread-safe.
+public abstract class StartedTask {
+
+  private static final Logger LOG = LoggerFactory.getLogger(StartedTask.class);
+  private static final Duration RECENT = Duration.ofHours(24);
+
+  protected final TaskDirectory directory;
+  protected final TaskLog log;
+  protected final TaskServices services;
+  protected final CompletableFuture<Exit> exit = new CompletableFuture<>();
+  private final RunningTask shared;
+
+  /// @param pid the main process, or 0 if unknown
+  protected StartedTask(TaskSpec spec, long pid, TaskLog log, TaskServices services)
+      throws IOException {
+    this.log = log;
+    this.services = services;
+    directory = services.directory(spec.id());
+    shared = new RunningTask(spec, pid, directory.startedAt(), exit);
+  }
+
+  /// Sends a signal to the main process; does nothing when it has ended.
+  protected abstract void signal(Signal signal) throws IOException;
+
+  /// Kills every process of the task.
+  protected abstract void kill() throws IOException;
+
+  /// The main process, for a [Containment] that has no cgroups; null if unknown.
+  public @Nullable ProcessId main() {
+    return null;
+  }
+
+  public String id() {
+    return shared.id();
+  }
+
+  public TaskSpec spec() {
+    return shared.spec();
+  }
+
+  public TaskLog log() {
+    return log;
+  }
+
+  public boolean runs() {
+    return !exit.isDone();
+  }
+
+  /// What the runtime's callers see, with a copy of the future so that none can complete it.
+  public RunningTask view() {
+    return new RunningTask(shared.spec(), shared.pid(), shared.startedAt(), exit.copy());
+  }
+
+  /// As [#view], for frequent callers: each copy of the future would stay in memory until the end.
+  public RunningTask sharedView() {
+    return shared;
+  }
+
+  /// The node's numbers of the task's processes.
+  public List<Long> processes() throws IOException {
+    return services.containment().processes(id(), main());
+  }
+
+  /// Sends the signal, waits for the grace period, then kills the task and waits for its end.
+  ///
+  /// @throws IOException if it survives being killed for [TaskRuntime#KILL_TIMEOUT]
+  Exit stop(Signal signal, Duration grace) throws IOException, InterruptedException {
+    signal(signal);
+    try {
+      return exit.get(grace.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      if (grace.isPositive()) {
+        LOG.info("task {} did not end {} after its stop signal: killing it", id(), grace);
+      }
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e);
+    }
+    kill();
+    try {
+      return exit.get(TaskRuntime.KILL_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException | ExecutionException e) {
+      throw new IOException(
+          "task %s does not die of SIGKILL: processes %s are stuck in the kernel"
+              .formatted(id(), processes()),
+          e);
+    }
+  }
+
+  /// See [TaskRuntime#warnings]. The list can be changed.
+  protected List<String> warnings() throws IOException {
+    var warnings = new ArrayList<String>();
+    if (log.lostOutputWithin(RECENT)) {
+      warnings.add(
+          "the log could not be written within the last 24 hours, so output may be missing. Keep"
+              + " space free on the daemon's disk.");
+    }
+    if (runs() && services.containment().oomKilled(id())) {
+      warnings.add(Exit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
+    }
+    return warnings;
+  }
+}

@@ -106,7 +106,7 @@ public sealed interface Command {
       this.usage = usage;
       this.description = description;
       for (String word : usage.split(" ", -1)) {
-        if (!word.isEmpty() && !word.equals("[OPTIONS]")) {
+        if (!word.isEmpty() && !word.equals("[OPTIONS]") && !word.startsWith("--")) {
           min += min == max && !word.startsWith("[") ? 1 : 0;
           max++;
         }

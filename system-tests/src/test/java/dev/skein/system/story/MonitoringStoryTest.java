@@ -223,6 +223,18 @@ final class MonitoringStoryTest {
     assertThat(audit(m2, "action=service.remove", "{{.User}} {{.From}} {{.Index}}").getFirst())
         .startsWith("uid=" + Files.getAttribute(m1.data(), "unix:uid") + " ")
         .endsWith(" pid=" + ProcessHandle.current().pid() + " " + index);
+    Await.soon(
+        "the leaders have logged for whom the followers asked",
+        () -> {
+          assertThat(m1.log()).content().containsPattern("runs a command in task \\w+ for uid=");
+          assertThat(m2.log())
+              .content()
+              .containsPattern(
+                  "RemoveService of \\w+ at index "
+                      + index
+                      + " for uid=.*, through manager "
+                      + m1.id());
+        });
     assertThat(audit(w1, "target=web", "{{.Outcome}}")).containsExactly("failed: unavailable");
     for (var node : List.of(m1, m2, w1)) {
       for (var secret : List.of(SECRET, "SWMTKN")) {

@@ -21,14 +21,10 @@ import java.util.List;
 
 /// The cluster as `GET /swarm` and `GET /info` show it.
 final class ClusterView {
-  private final ControlClient control;
-
-  ClusterView(ControlClient control) {
-    this.control = control;
-  }
+  private ClusterView() {}
 
   /// The cluster object.
-  Cluster read() throws StatusException, InterruptedException {
+  static Cluster read(ControlClient control) throws StatusException, InterruptedException {
     var clusters = control.list(ObjectKind.OBJECT_KIND_CLUSTER, List.of(), false);
     if (clusters.getObjectsCount() == 0) {
       throw Status.UNAVAILABLE

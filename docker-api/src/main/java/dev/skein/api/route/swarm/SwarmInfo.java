@@ -12,16 +12,7 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// The `Swarm` part of `GET /info`. Without a quorum it still answers, with the error.
-public final class SwarmInfo {
-  private final ControlClient control;
-  private final ClusterView clusters;
-  private final LocalNode node;
-
-  public SwarmInfo(ControlClient control, LocalNode node) {
-    this.control = control;
-    this.clusters = new ClusterView(control);
-    this.node = node;
-  }
+public record SwarmInfo(ControlClient control, LocalNode node) {
 
   public JsonObject json() throws InterruptedException {
     var info = node.info();
@@ -43,7 +34,7 @@ public final class SwarmInfo {
   }
 
   private void addCluster(JsonObject json) throws StatusException, InterruptedException {
-    json.add("Cluster", ClusterView.json(clusters.read()));
+    json.add("Cluster", ClusterView.json(ClusterView.read(control)));
     var nodes = control.list(ObjectKind.OBJECT_KIND_NODE, List.of(), false).getObjectsList();
     json.addProperty("Nodes", nodes.size());
     json.addProperty(

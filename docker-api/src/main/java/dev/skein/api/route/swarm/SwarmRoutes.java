@@ -64,7 +64,7 @@ public record SwarmRoutes(ControlClient control, LocalNode node) {
   }
 
   private Response inspect() throws StatusException, InterruptedException {
-    var cluster = new ClusterView(control).read();
+    var cluster = ClusterView.read(control);
     var json = ClusterView.json(cluster);
     json.add("JoinTokens", ProtoJson.toJson(cluster.getJoinTokens()));
     return Response.json(json);
@@ -132,9 +132,7 @@ public record SwarmRoutes(ControlClient control, LocalNode node) {
   }
 
   private UnlockKey unlockKey() throws StatusException, InterruptedException {
-    return UnlockKey.newBuilder()
-        .setUnlockKey(new ClusterView(control).read().getUnlockKey())
-        .build();
+    return UnlockKey.newBuilder().setUnlockKey(ClusterView.read(control).getUnlockKey()).build();
   }
 
   private void unlock(ApiRequest<UnlockRequest> request) throws InterruptedException {

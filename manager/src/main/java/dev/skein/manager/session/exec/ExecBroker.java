@@ -6,6 +6,8 @@ import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.model.Principals;
+import dev.skein.model.UserText;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
@@ -95,7 +97,12 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
           .asException();
     }
     // Without the command, which may hold a password.
-    LOG.info("manager {} runs a command in task {}", Caller.current().nodeId(), task.getId());
+    var user = UserText.oneLine(Principals.CURRENT.get().getUser());
+    LOG.info(
+        "manager {} runs a command in task {} for {}",
+        Caller.current().nodeId(),
+        task.getId(),
+        user);
     var run =
         new RelayedRun(
             request.toBuilder().setTarget(task.getId()).build(),

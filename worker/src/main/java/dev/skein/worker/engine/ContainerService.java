@@ -78,6 +78,10 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     return container;
   }
 
+  private void change(StreamObserver<Empty> caller, String ref, OneOffs.Change change) {
+    perform(caller, () -> change(ref, change));
+  }
+
   private void change(String ref, OneOffs.Change change)
       throws IOException, RuntimeRejection, InterruptedException {
     var id = containers.find(ref).getId();
@@ -125,7 +129,7 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void start(ContainerRef request, StreamObserver<Empty> caller) {
-    perform(caller, () -> change(request.getRef(), containers.runs()::start));
+    change(caller, request.getRef(), containers.runs()::start);
   }
 
   @Override
@@ -190,25 +194,19 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void rename(ContainerRename request, StreamObserver<Empty> caller) {
-    perform(
+    change(
         caller,
-        () ->
-            change(
-                request.getRef(),
-                container -> containers.oneOffs().rename(container.getId(), request.getName())));
+        request.getRef(),
+        container -> containers.oneOffs().rename(container.getId(), request.getName()));
   }
 
   @Override
   public void update(ContainerUpdate request, StreamObserver<Empty> caller) {
-    perform(
+    change(
         caller,
-        () ->
-            change(
-                request.getRef(),
-                container ->
-                    containers
-                        .oneOffs()
-                        .setRestartPolicy(container.getId(), request.getRestartPolicy())));
+        request.getRef(),
+        container ->
+            containers.oneOffs().setRestartPolicy(container.getId(), request.getRestartPolicy()));
   }
 
   @Override
@@ -220,33 +218,29 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
 
   @Override
   public void connect(ContainerConnection request, StreamObserver<Empty> caller) {
-    perform(
+    change(
         caller,
-        () ->
-            change(
-                request.getContainer(),
-                container ->
-                    containers
-                        .oneOffs()
-                        .reconnect(
-                            container.getId(),
-                            ContainerEndpoints.with(container, request, containers.bridges()))));
+        request.getContainer(),
+        container ->
+            containers
+                .oneOffs()
+                .reconnect(
+                    container.getId(),
+                    ContainerEndpoints.with(container, request, containers.bridges())));
   }
 
   @Override
   public void disconnect(ContainerConnection request, StreamObserver<Empty> caller) {
-    perform(
+    change(
         caller,
-        () ->
-            change(
-                request.getContainer(),
-                container ->
-                    containers
-                        .oneOffs()
-                        .reconnect(
-                            container.getId(),
-                            ContainerEndpoints.without(
-                                container, request.getNetwork(), containers.bridges()))));
+        request.getContainer(),
+        container ->
+            containers
+                .oneOffs()
+                .reconnect(
+                    container.getId(),
+                    ContainerEndpoints.without(
+                        container, request.getNetwork(), containers.bridges())));
   }
 
   @Override

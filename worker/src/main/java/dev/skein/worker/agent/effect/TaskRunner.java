@@ -1,7 +1,6 @@
 package dev.skein.worker.agent.effect;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.host.process.Signal;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.Attachment;
@@ -302,7 +301,7 @@ public final class TaskRunner {
       // The watcher reports this exit too; the first report counts.
       var _ =
           runtime
-              .stop(task.id(), signalFor(task), task.stopGrace())
+              .stop(task.id(), null, task.stopGrace())
               .whenComplete(
                   (exit, failure) -> {
                     ended.complete(null);
@@ -316,19 +315,6 @@ public final class TaskRunner {
     } catch (RuntimeRejection e) {
       ended.complete(null);
       events.accept(task.id(), new TaskEvent.StopFailed(reason(e)));
-    }
-  }
-
-  /// The signal that the service asks for; null leaves it to the runtime.
-  private static @Nullable Signal signalFor(WorkerTask task) {
-    try {
-      return task.spec().getContainerSpec().getStopSignal().isEmpty()
-          ? null
-          : TaskSpecs.stopSignal(task);
-    } catch (RuntimeRejection e) {
-      // It was refused before the task started; a task that runs all the same must still end.
-      LOG.warn("task {}: {}; SIGTERM is sent instead", task.id(), e.getMessage());
-      return Signal.TERM;
     }
   }
 

@@ -98,7 +98,7 @@ final class TaskSpecs {
   }
 
   /// The signal that asks the task to end.
-  static Signal stopSignal(WorkerTask task) throws RuntimeRejection {
+  private static Signal stopSignal(WorkerTask task) throws RuntimeRejection {
     var named = task.spec().getContainerSpec().getStopSignal();
     try {
       return named.isEmpty() ? Signal.TERM : Signal.parse(named);

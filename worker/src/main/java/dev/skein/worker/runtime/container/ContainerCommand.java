@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime.container;
 
-import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.containerd.CloseIoRequest;
 import dev.skein.containerd.ExecRequest;
@@ -41,20 +40,14 @@ final class ContainerCommand implements UserCommand {
     var fifos = Files.createTempDirectory(directory, "exec");
     var command = new ContainerCommand(engine, run, Stdio.fifos(fifos, config.getTty()));
     try {
-      var spec = spec(engine, run);
-      engine
-          .containerd()
-          .run(
-              "tasks.v1.Tasks/Exec",
-              ExecRequest.newBuilder()
-                  .setContainerId(run.getTarget())
-                  .setExecId(run.getId())
-                  .setTerminal(config.getTty())
-                  .setStdin(config.getAttachStdin() ? fifos.resolve("stdin").toString() : "")
-                  .setStdout(fifos.resolve("stdout").toString())
-                  .setStderr(config.getTty() ? "" : fifos.resolve("stderr").toString())
-                  .setSpec(Engine.any("Process", spec))
-                  .build());
+      engine.join(
+          command.process,
+          spec(engine, run),
+          ExecRequest.newBuilder()
+              .setTerminal(config.getTty())
+              .setStdin(config.getAttachStdin() ? fifos.resolve("stdin").toString() : "")
+              .setStdout(fifos.resolve("stdout").toString())
+              .setStderr(config.getTty() ? "" : fifos.resolve("stderr").toString()));
       engine.start(command.process);
       return command;
     } catch (IOException | RuntimeRejection | RuntimeException e) {
@@ -84,12 +77,7 @@ final class ContainerCommand implements UserCommand {
     }
     if (!config.getUser().isEmpty()) {
       var user = ContainerUser.resolve(config.getUser(), List.of(), engine.files(run.getTarget()));
-      var groups = new JsonArray();
-      user.groups().forEach(groups::add);
-      var json = process.getAsJsonObject("user");
-      json.addProperty("uid", user.uid());
-      json.addProperty("gid", user.gid());
-      json.add("additionalGids", groups);
+      process.add("user", OciSpec.account(user));
     }
     return process;
   }

@@ -2,8 +2,16 @@ package dev.skein.worker.runtime.container;
 
 import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
+import dev.skein.containerd.Container;
 import dev.skein.containerd.CreateNamespaceRequest;
+import dev.skein.containerd.DeleteRequest;
+import dev.skein.containerd.ListContainersResponse;
+import dev.skein.containerd.ListRequest;
+import dev.skein.containerd.Mount;
+import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.Namespace;
+import dev.skein.containerd.PrepareSnapshotRequest;
+import dev.skein.containerd.SnapshotRequest;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
@@ -26,6 +34,8 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -117,13 +127,12 @@ final class Containerd implements AutoCloseable {
         CreateNamespaceRequest.newBuilder()
             .setNamespace(Namespace.newBuilder().setName(namespace))
             .build();
-    try {
-      call("namespaces.v1.Namespaces/Create", request, Empty.getDefaultInstance(), SOON);
-    } catch (ContainerdException e) {
-      if (!e.is(Status.Code.ALREADY_EXISTS)) {
-        throw e;
-      }
-    }
+    runUnless(Status.Code.ALREADY_EXISTS, "namespaces.v1.Namespaces/Create", request, SOON);
+  }
+
+  /// Makes a call that takes containerd some milliseconds.
+  <R extends Message> R call(String method, Message request, R empty) throws ContainerdException {
+    return call(method, request, empty, SOON);
   }
 
   /// Makes a call.
@@ -147,6 +156,64 @@ final class Containerd implements AutoCloseable {
   /// Makes a call that is answered by nothing.
   void run(String method, Message request) throws ContainerdException {
     call(method, request, Empty.getDefaultInstance(), SOON);
+  }
+
+  /// Makes a call that is answered by nothing; false if containerd refuses it with this code.
+  boolean runUnless(Status.Code harmless, String method, Message request, Duration limit)
+      throws ContainerdException {
+    try {
+      call(method, request, Empty.getDefaultInstance(), limit);
+      return true;
+    } catch (ContainerdException e) {
+      if (!e.is(harmless)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /// Deletes an image or a lease, if it exists, and waits until all is gone that only it needed.
+  void delete(String method, String id) throws ContainerdException {
+    runUnless(
+        Status.Code.NOT_FOUND,
+        method,
+        DeleteRequest.newBuilder().setId(id).setSync(true).build(),
+        LATER);
+  }
+
+  /// All objects of one kind in the namespace.
+  <R extends Message> R list(String service, R empty) throws ContainerdException {
+    return call(service + "/List", ListRequest.getDefaultInstance(), empty);
+  }
+
+  List<Container> containers() throws ContainerdException {
+    return list("containers.v1.Containers", ListContainersResponse.getDefaultInstance())
+        .getContainersList();
+  }
+
+  static SnapshotRequest snapshot(String key) {
+    return SnapshotRequest.newBuilder().setSnapshotter(SNAPSHOTTER).setKey(key).build();
+  }
+
+  boolean hasSnapshot(String key) throws ContainerdException {
+    return runUnless(Status.Code.NOT_FOUND, "snapshots.v1.Snapshots/Stat", snapshot(key), SOON);
+  }
+
+  /// Makes a writable snapshot on top of another, or of nothing if `parent` is empty.
+  List<Mount> prepareSnapshot(String key, String parent, Map<String, String> labels, Duration limit)
+      throws ContainerdException {
+    var request =
+        PrepareSnapshotRequest.newBuilder()
+            .setSnapshotter(SNAPSHOTTER)
+            .setKey(key)
+            .setParent(parent)
+            .putAllLabels(labels);
+    return call(
+            "snapshots.v1.Snapshots/Prepare",
+            request.build(),
+            MountsResponse.getDefaultInstance(),
+            limit)
+        .getMountsList();
   }
 
   /// Makes a call whose answer is nothing, about something that may be gone already.

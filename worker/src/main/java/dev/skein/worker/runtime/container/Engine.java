@@ -8,24 +8,19 @@ import com.google.protobuf.Message;
 import dev.skein.containerd.Container;
 import dev.skein.containerd.ContainerMessage;
 import dev.skein.containerd.CreateTaskRequest;
-import dev.skein.containerd.DeleteRequest;
 import dev.skein.containerd.ExecRequest;
 import dev.skein.containerd.GetTaskResponse;
 import dev.skein.containerd.IdRequest;
 import dev.skein.containerd.KillRequest;
-import dev.skein.containerd.ListContainersResponse;
 import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListLeasesResponse;
-import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.ListSnapshotsRequest;
 import dev.skein.containerd.ListSnapshotsResponse;
 import dev.skein.containerd.Mount;
 import dev.skein.containerd.MountsResponse;
 import dev.skein.containerd.PidResponse;
-import dev.skein.containerd.PrepareSnapshotRequest;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.containerd.ProcessStatus;
-import dev.skein.containerd.SnapshotRequest;
 import dev.skein.containerd.StartResponse;
 import dev.skein.containerd.VersionResponse;
 import dev.skein.containerd.WaitResponse;
@@ -39,6 +34,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -103,31 +99,17 @@ final class Engine implements AutoCloseable {
 
   /// Makes a container's own files, on top of an image's.
   List<Mount> files(String id, String image) throws IOException {
-    return containerd()
-        .call(
-            "snapshots.v1.Snapshots/Prepare",
-            PrepareSnapshotRequest.newBuilder()
-                .setSnapshotter(Containerd.SNAPSHOTTER)
-                .setKey(id)
-                .setParent(image)
-                .putLabels("containerd.io/gc.root", "true")
-                .putLabels(TASK_LABEL, id)
-                .build(),
-            MountsResponse.getDefaultInstance(),
-            Containerd.LATER)
-        .getMountsList();
+    var labels = Map.of("containerd.io/gc.root", "true", TASK_LABEL, id);
+    return containerd().prepareSnapshot(id, image, labels, Containerd.LATER);
   }
 
   /// The files that a container has.
   List<Mount> files(String id) throws IOException {
-    var request =
-        SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(id).build();
     return containerd()
         .call(
             "snapshots.v1.Snapshots/Mounts",
-            request,
-            MountsResponse.getDefaultInstance(),
-            Containerd.SOON)
+            Containerd.snapshot(id),
+            MountsResponse.getDefaultInstance())
         .getMountsList();
   }
 
@@ -156,7 +138,7 @@ final class Engine implements AutoCloseable {
         .getPid();
   }
 
-  static Any any(String type, JsonObject json) {
+  private static Any any(String type, JsonObject json) {
     return Any.newBuilder()
         .setTypeUrl(SPEC + type)
         .setValue(ByteString.copyFrom(json.toString(), StandardCharsets.UTF_8))
@@ -180,11 +162,7 @@ final class Engine implements AutoCloseable {
   /// Whether a process was created and never started.
   boolean isUnstarted(ProcessRequest process) throws IOException {
     return containerd()
-            .call(
-                "tasks.v1.Tasks/Get",
-                process,
-                GetTaskResponse.getDefaultInstance(),
-                Containerd.SOON)
+            .call("tasks.v1.Tasks/Get", process, GetTaskResponse.getDefaultInstance())
             .getProcess()
             .getStatus()
         == ProcessStatus.CREATED;
@@ -220,26 +198,18 @@ final class Engine implements AutoCloseable {
             .call(
                 "containers.v1.Containers/Get",
                 IdRequest.newBuilder().setId(id).build(),
-                ContainerMessage.getDefaultInstance(),
-                Containerd.SOON)
+                ContainerMessage.getDefaultInstance())
             .getContainer();
     return ContentStore.parse(container.getSpec().getValue().toByteArray(), "container " + id);
   }
 
   /// Makes another process in a container.
   ///
-  /// @param output a file that takes all that it writes
-  void join(ProcessRequest process, JsonObject spec, Path output) throws IOException {
-    containerd()
-        .run(
-            "tasks.v1.Tasks/Exec",
-            ExecRequest.newBuilder()
-                .setContainerId(process.getContainerId())
-                .setExecId(process.getExecId())
-                .setStdout(output.toString())
-                .setStderr(output.toString())
-                .setSpec(any("Process", spec))
-                .build());
+  /// @param streams names the files of its streams
+  void join(ProcessRequest process, JsonObject spec, ExecRequest.Builder streams)
+      throws IOException {
+    streams.setContainerId(process.getContainerId()).setExecId(process.getExecId());
+    containerd().run("tasks.v1.Tasks/Exec", streams.setSpec(any("Process", spec)).build());
   }
 
   /// Removes the ended process of a [#join]. containerd tells its end some moments before it lets
@@ -261,9 +231,7 @@ final class Engine implements AutoCloseable {
   /// Removes whatever containerd has of a task: its processes, its files, its container.
   void remove(String id) throws IOException {
     removeButFiles(id);
-    unlessGone(
-        "snapshots.v1.Snapshots/Remove",
-        SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(id).build());
+    unlessGone("snapshots.v1.Snapshots/Remove", Containerd.snapshot(id));
   }
 
   /// Makes room for a new container on the same files.
@@ -322,47 +290,19 @@ final class Engine implements AutoCloseable {
 
   /// The ids of all containers of this daemon.
   List<String> containers() throws IOException {
-    return containerd()
-        .call(
-            "containers.v1.Containers/List",
-            ListRequest.getDefaultInstance(),
-            ListContainersResponse.getDefaultInstance(),
-            Containerd.SOON)
-        .getContainersList()
-        .stream()
-        .map(Container::getId)
-        .toList();
+    return containerd().containers().stream().map(Container::getId).toList();
   }
 
   /// Removes the images, whatever else is left, and the namespace. No container exists any more.
   void purge() throws IOException {
+    var all = containerd();
     for (var lease :
-        containerd()
-            .call(
-                "leases.v1.Leases/List",
-                ListRequest.getDefaultInstance(),
-                ListLeasesResponse.getDefaultInstance(),
-                Containerd.SOON)
-            .getLeasesList()) {
-      unlessGone(
-          "leases.v1.Leases/Delete",
-          DeleteRequest.newBuilder().setId(lease.getId()).setSync(true).build());
+        all.list("leases.v1.Leases", ListLeasesResponse.getDefaultInstance()).getLeasesList()) {
+      all.delete("leases.v1.Leases/Delete", lease.getId());
     }
     for (var image :
-        containerd()
-            .call(
-                "images.v1.Images/List",
-                ListRequest.getDefaultInstance(),
-                ListImagesResponse.getDefaultInstance(),
-                Containerd.SOON)
-            .getImagesList()) {
-      // With the last one goes all that only images needed.
-      containerd()
-          .call(
-              "images.v1.Images/Delete",
-              DeleteRequest.newBuilder().setId(image.getName()).setSync(true).build(),
-              Empty.getDefaultInstance(),
-              Containerd.LATER);
+        all.list("images.v1.Images", ListImagesResponse.getDefaultInstance()).getImagesList()) {
+      all.delete("images.v1.Images/Delete", image.getName());
     }
     unlessGone("namespaces.v1.Namespaces/Delete", IdRequest.newBuilder().setId(namespace).build());
     // runc's directory for the namespace's containers, which containerd leaves.

@@ -1,15 +1,11 @@
 package dev.skein.worker.runtime.container;
 
-import com.google.protobuf.Empty;
 import dev.skein.containerd.AddResourceRequest;
 import dev.skein.containerd.ApplyRequest;
 import dev.skein.containerd.ApplyResponse;
 import dev.skein.containerd.CommitSnapshotRequest;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.LeaseResource;
-import dev.skein.containerd.MountsResponse;
-import dev.skein.containerd.PrepareSnapshotRequest;
-import dev.skein.containerd.SnapshotRequest;
 import dev.skein.model.ImageName;
 import dev.skein.worker.registry.Registry;
 import dev.skein.worker.registry.RegistryException;
@@ -158,19 +154,7 @@ final class ImagePull {
     containerd.run(
         "leases.v1.Leases/AddResource",
         AddResourceRequest.newBuilder().setId(id).setResource(resource).build());
-    try {
-      containerd.run("snapshots.v1.Snapshots/Stat", snapshot(snapshot));
-      return true;
-    } catch (ContainerdException e) {
-      if (e.isNotFound()) {
-        return false;
-      }
-      throw e;
-    }
-  }
-
-  private static SnapshotRequest snapshot(String key) {
-    return SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(key).build();
+    return containerd.hasSnapshot(snapshot);
   }
 
   private static void await(Future<?> download) throws IOException {
@@ -226,39 +210,27 @@ final class ImagePull {
     // Another image's pull may unpack the same layer now.
     var key = id + "-" + snapshot;
     var mounts =
-        containerd.call(
-            "snapshots.v1.Snapshots/Prepare",
-            PrepareSnapshotRequest.newBuilder()
-                .setSnapshotter(Containerd.SNAPSHOTTER)
-                .setKey(key)
-                .setParent(index == 0 ? "" : chain.get(index - 1))
-                .build(),
-            MountsResponse.getDefaultInstance(),
-            Containerd.SOON);
+        containerd.prepareSnapshot(
+            key, index == 0 ? "" : chain.get(index - 1), Map.of(), Containerd.SOON);
     var applied =
         containerd.call(
             "diff.v1.Diff/Apply",
-            ApplyRequest.newBuilder().setDiff(packed).addAllMounts(mounts.getMountsList()).build(),
+            ApplyRequest.newBuilder().setDiff(packed).addAllMounts(mounts).build(),
             ApplyResponse.getDefaultInstance(),
             Containerd.LATER);
     if (!applied.getApplied().getDigest().equals(unpacked)) {
       throw new IOException(
           "%s: the layer %s is not what the image says".formatted(name, packed.getDigest()));
     }
-    try {
-      containerd.call(
-          "snapshots.v1.Snapshots/Commit",
-          CommitSnapshotRequest.newBuilder()
-              .setSnapshotter(Containerd.SNAPSHOTTER)
-              .setName(snapshot)
-              .setKey(key)
-              .build(),
-          Empty.getDefaultInstance(),
-          Containerd.LATER);
-    } catch (ContainerdException e) {
-      if (!e.is(Status.Code.ALREADY_EXISTS)) {
-        throw e;
-      }
-    }
+    var commit =
+        CommitSnapshotRequest.newBuilder()
+            .setSnapshotter(Containerd.SNAPSHOTTER)
+            .setName(snapshot)
+            .setKey(key);
+    containerd.runUnless(
+        Status.Code.ALREADY_EXISTS,
+        "snapshots.v1.Snapshots/Commit",
+        commit.build(),
+        Containerd.LATER);
   }
 }

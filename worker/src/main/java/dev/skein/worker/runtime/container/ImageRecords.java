@@ -1,19 +1,15 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
-import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
 import dev.skein.containerd.Container;
-import dev.skein.containerd.DeleteRequest;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.GetImageResponse;
 import dev.skein.containerd.IdRequest;
 import dev.skein.containerd.ImageRequest;
-import dev.skein.containerd.ListContainersResponse;
 import dev.skein.containerd.ListImagesResponse;
 import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.PluginsResponse;
-import dev.skein.containerd.SnapshotRequest;
 import dev.skein.containerd.SnapshotUsage;
 import dev.skein.model.ImageName;
 import dev.skein.model.Times;
@@ -52,8 +48,7 @@ final class ImageRecords {
           .call(
               "images.v1.Images/Get",
               IdRequest.newBuilder().setId(name.canonical().toString()).build(),
-              GetImageResponse.getDefaultInstance(),
-              Containerd.SOON)
+              GetImageResponse.getDefaultInstance())
           .getImage()
           .getTarget();
     } catch (ContainerdException e) {
@@ -75,12 +70,8 @@ final class ImageRecords {
   private void put(ImageName name, Descriptor target) throws ContainerdException {
     var image = dev.skein.containerd.Image.newBuilder().setName(name.toString()).setTarget(target);
     Message request = ImageRequest.newBuilder().setImage(image).build();
-    try {
-      containerd.run("images.v1.Images/Create", request);
-    } catch (ContainerdException e) {
-      if (!e.is(Status.Code.ALREADY_EXISTS)) {
-        throw e;
-      }
+    if (!containerd.runUnless(
+        Status.Code.ALREADY_EXISTS, "images.v1.Images/Create", request, Containerd.SOON)) {
       containerd.run("images.v1.Images/Update", request);
     }
   }
@@ -130,7 +121,7 @@ final class ImageRecords {
     try {
       var document = document(name, digest);
       var snapshot = Manifests.chain(document, name).getLast();
-      containerd.run("snapshots.v1.Snapshots/Stat", snapshot(snapshot));
+      containerd.run("snapshots.v1.Snapshots/Stat", Containerd.snapshot(snapshot));
       return new Image(
           name.withDigest(digest).toString(),
           snapshot,
@@ -141,10 +132,6 @@ final class ImageRecords {
       }
       throw e;
     }
-  }
-
-  private static SnapshotRequest snapshot(String key) {
-    return SnapshotRequest.newBuilder().setSnapshotter(Containerd.SNAPSHOTTER).setKey(key).build();
   }
 
   /// An image with all its names.
@@ -162,11 +149,7 @@ final class ImageRecords {
     var times = new HashMap<String, Instant>();
     for (var record :
         containerd
-            .call(
-                "images.v1.Images/List",
-                ListRequest.getDefaultInstance(),
-                ListImagesResponse.getDefaultInstance(),
-                Containerd.SOON)
+            .list("images.v1.Images", ListImagesResponse.getDefaultInstance())
             .getImagesList()) {
       // Other programs may put anything into the namespace.
       if (ImageName.isValid(record.getName())) {
@@ -206,39 +189,19 @@ final class ImageRecords {
     return containerd
         .call(
             "snapshots.v1.Snapshots/Usage",
-            snapshot(layer),
-            SnapshotUsage.getDefaultInstance(),
-            Containerd.SOON)
+            Containerd.snapshot(layer),
+            SnapshotUsage.getDefaultInstance())
         .getSize();
   }
 
   /// The image's name of each container.
   List<String> ofContainers() throws ContainerdException {
-    return containerd
-        .call(
-            "containers.v1.Containers/List",
-            ListRequest.getDefaultInstance(),
-            ListContainersResponse.getDefaultInstance(),
-            Containerd.SOON)
-        .getContainersList()
-        .stream()
-        .map(Container::getImage)
-        .toList();
+    return containerd.containers().stream().map(Container::getImage).toList();
   }
 
   /// Removes a record, and the layers that nothing else needs.
   void delete(ImageName name) throws ContainerdException {
-    try {
-      containerd.call(
-          "images.v1.Images/Delete",
-          DeleteRequest.newBuilder().setId(name.toString()).setSync(true).build(),
-          Empty.getDefaultInstance(),
-          Containerd.LATER);
-    } catch (ContainerdException e) {
-      if (!e.isNotFound()) {
-        throw e;
-      }
-    }
+    containerd.delete("images.v1.Images/Delete", name.toString());
   }
 
   /// How full the disk with the layers is, from 0 to 100.
@@ -248,8 +211,7 @@ final class ImageRecords {
             .call(
                 "introspection.v1.Introspection/Plugins",
                 ListRequest.newBuilder().addFilters("id==" + Containerd.SNAPSHOTTER).build(),
-                PluginsResponse.getDefaultInstance(),
-                Containerd.SOON)
+                PluginsResponse.getDefaultInstance())
             .getPluginsList()
             .stream()
             .flatMap(plugin -> Stream.ofNullable(plugin.getExportsMap().get("root")))

@@ -1,8 +1,6 @@
 package dev.skein.worker.runtime.container;
 
-import com.google.protobuf.Empty;
 import dev.skein.containerd.CreateLeaseRequest;
-import dev.skein.containerd.DeleteRequest;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.Registries;
@@ -159,14 +157,12 @@ final class ImageStore {
       throws IOException {
     var lease = "pull-%d-%d".formatted(clock.instant().toEpochMilli(), leases.incrementAndGet());
     containerd.createNamespace();
-    containerd.call(
+    containerd.run(
         "leases.v1.Leases/Create",
         CreateLeaseRequest.newBuilder()
             .setId(lease)
             .putLabels("containerd.io/gc.expire", clock.instant().plus(LEASE).toString())
-            .build(),
-        Empty.getDefaultInstance(),
-        Containerd.SOON);
+            .build());
     try {
       var pull = new ImagePull(containerd.under(lease), lease, name, registry, clock, progress);
       var target = pull.run();
@@ -186,11 +182,7 @@ final class ImageStore {
     // A call of an interrupted thread fails, and what a stopped pull has stored must go too.
     var stopped = Thread.interrupted();
     try {
-      containerd.call(
-          "leases.v1.Leases/Delete",
-          DeleteRequest.newBuilder().setId(lease).setSync(true).build(),
-          Empty.getDefaultInstance(),
-          Containerd.LATER);
+      containerd.delete("leases.v1.Leases/Delete", lease);
     } catch (ContainerdException e) {
       LOG.warn("what a pull needed stays on the disk for a day: {}", e.getMessage());
     } finally {

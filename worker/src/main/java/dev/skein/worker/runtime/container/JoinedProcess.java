@@ -1,5 +1,6 @@
 package dev.skein.worker.runtime.container;
 
+import dev.skein.containerd.ExecRequest;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.Signal;
@@ -41,7 +42,10 @@ final class JoinedProcess {
     var output = Files.createTempFile(directory, "probe", null);
     var cutter = Thread.ofVirtual().name("probe-output").start(() -> keepShort(output));
     try {
-      engine.join(process, spec, output);
+      engine.join(
+          process,
+          spec,
+          ExecRequest.newBuilder().setStdout(output.toString()).setStderr(output.toString()));
       var tree = new ProcessTree(mark, null);
       var timedOut = false;
       var code = Exit.LOST_CODE;

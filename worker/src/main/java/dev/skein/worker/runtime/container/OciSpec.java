@@ -171,14 +171,18 @@ final class OciSpec {
     linux.add("sysctl", sysctls);
   }
 
-  private static void fill(JsonObject process, TaskSpec task, ContainerUser user) {
+  static JsonObject account(ContainerUser user) {
     var account = new JsonObject();
     account.addProperty("uid", user.uid());
     account.addProperty("gid", user.gid());
     var groups = new JsonArray();
     user.groups().forEach(groups::add);
     account.add("additionalGids", groups);
-    process.add("user", account);
+    return account;
+  }
+
+  private static void fill(JsonObject process, TaskSpec task, ContainerUser user) {
+    process.add("user", account(user));
     var container = container(task);
     process.addProperty("terminal", container.getTty());
     process.add("args", array(container.getInit() ? Init.around(task.command()) : task.command()));

@@ -65,14 +65,6 @@ public final class Defaults {
 
   public static final String LISTEN_ADDRESS = "0.0.0.0:" + RPC_PORT;
 
-  /// The runtime of a task that names none.
-  public static final String CONTAINER_RUNTIME = "container";
-
-  /// The runtime of host processes, and the placeholder image that selects it.
-  public static final String PROCESS_RUNTIME = "process";
-
-  public static final String PROCESS_IMAGE = "skein/process";
-
   /// Also matches kinds that this program does not know: they must fail, not count as no check.
   private static final Pattern PROBE_KIND = Pattern.compile("(?!NONE$)[A-Z][A-Z-]*");
 

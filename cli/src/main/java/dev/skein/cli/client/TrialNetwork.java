@@ -2,7 +2,7 @@ package dev.skein.cli.client;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
@@ -35,7 +35,7 @@ public record TrialNetwork(String name) {
            "Runtime": "process", "Networks": [{"Target": "%1$s"}],
            "ContainerSpec": {"Image": "%2$s", "Command": ["sleep", "3600"]}}}
         """
-            .formatted(name, Defaults.PROCESS_IMAGE);
+            .formatted(name, RuntimeKind.PROCESS.placeholderImage());
     manager.post("/services/create", JsonParser.parseString(service));
   }
 

@@ -3,7 +3,7 @@ package dev.skein.cli.dev;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.format.Json;
-import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import java.time.Duration;
 import java.util.List;
 
@@ -16,9 +16,9 @@ public record ProcessService(JsonObject spec) {
     var spec = new JsonObject();
     spec.addProperty("Name", name);
     Json.make(spec, "Mode.Replicated").addProperty("Replicas", replicas);
-    Json.make(spec, "TaskTemplate").addProperty("Runtime", Defaults.PROCESS_RUNTIME);
+    Json.make(spec, "TaskTemplate").addProperty("Runtime", RuntimeKind.PROCESS.id());
     var container = Json.make(spec, "TaskTemplate.ContainerSpec");
-    container.addProperty("Image", Defaults.PROCESS_IMAGE);
+    container.addProperty("Image", RuntimeKind.PROCESS.placeholderImage());
     container.add("Command", Json.strings(command));
     return new ProcessService(spec);
   }

@@ -2,22 +2,26 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 
-/// Recognizes tasks that are processes of the host.
+/// Finds the runtime of a task template.
 public final class ProcessRuntime {
-  /// The runtime's name.
-  public static final String NAME = Defaults.PROCESS_RUNTIME;
-
-  /// The placeholder image, because the API requires one.
-  public static final String IMAGE = Defaults.PROCESS_IMAGE;
-
   private ProcessRuntime() {}
 
-  /// Whether a task template is for a process. Checks the image too, because Docker's client and
-  /// answers in Docker's format omit the runtime.
+  /// Checks the image too, because Docker's client and answers in Docker's format omit the runtime.
+  /// A runtime that only a newer daemon knows counts as the default.
+  public static RuntimeKind of(JsonObject taskTemplate) {
+    String image = Json.text(taskTemplate, "ContainerSpec.Image");
+    for (RuntimeKind kind : RuntimeKind.values()) {
+      if (!kind.hasImage() && kind.placeholderImage().equals(image)) {
+        return kind;
+      }
+    }
+    return RuntimeKind.named(Json.text(taskTemplate, "Runtime")).orElse(RuntimeKind.DEFAULT);
+  }
+
+  /// Whether its tasks are programs of their nodes.
   public static boolean is(JsonObject taskTemplate) {
-    return Json.text(taskTemplate, "Runtime").equals(NAME)
-        || Json.text(taskTemplate, "ContainerSpec.Image").equals(IMAGE);
+    return !of(taskTemplate).hasImage();
   }
 }

@@ -49,7 +49,8 @@ final class ImagePinning {
       throws IOException {
     String image = image(spec);
     // The daemon says what is wrong with a name.
-    if (ProcessRuntime.is(Json.object(spec, "TaskTemplate")) || !ImageName.isValid(image)) {
+    if (!ProcessRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()
+        || !ImageName.isValid(image)) {
       return;
     }
     if (arguments.is("with-registry-auth")) {

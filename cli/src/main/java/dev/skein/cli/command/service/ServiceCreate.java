@@ -13,7 +13,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.cli.value.ProcessRuntime;
+import dev.skein.model.RuntimeKind;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,15 +65,18 @@ final class ServiceCreate {
     spec.addProperty("Name", arguments.text("name", ""));
     ServiceSpecEdit edit = new ServiceSpecEdit(spec, arguments);
     List<String> words = arguments.positional();
-    if (arguments.is("process")) {
-      if (arguments.has("entrypoint")) {
-        throw new UsageException("--entrypoint does not go with --process: name the program");
-      }
-      Json.make(spec, "TaskTemplate").addProperty("Runtime", ProcessRuntime.NAME);
-      Json.set(spec, CONTAINER + "Image", ProcessRuntime.IMAGE);
-      Json.set(spec, CONTAINER + "Command", words.subList(0, 1));
-    } else {
+    RuntimeKind runtime = runtime(arguments);
+    if (runtime != RuntimeKind.DEFAULT) {
+      Json.make(spec, "TaskTemplate").addProperty("Runtime", runtime.id());
+    }
+    if (runtime.hasImage()) {
       Json.set(spec, CONTAINER + "Image", words.getFirst());
+    } else if (arguments.has("entrypoint")) {
+      throw new UsageException(
+          "--entrypoint does not go with --" + runtime.id() + ": name the program");
+    } else {
+      Json.set(spec, CONTAINER + "Image", runtime.placeholderImage());
+      Json.set(spec, CONTAINER + "Command", words.subList(0, 1));
     }
     if (words.size() > 1) {
       Json.set(spec, CONTAINER + "Args", words.subList(1, words.size()));
@@ -91,6 +94,19 @@ final class ServiceCreate {
     edit.preferences("placement-pref", "placement-pref-rm");
     edit.addPorts("publish");
     return spec;
+  }
+
+  private static RuntimeKind runtime(Arguments arguments) {
+    RuntimeKind chosen = RuntimeKind.DEFAULT;
+    for (RuntimeKind kind : RuntimeKind.values()) {
+      if (kind != RuntimeKind.DEFAULT && arguments.is(kind.id())) {
+        if (chosen != RuntimeKind.DEFAULT) {
+          throw new UsageException("--" + chosen.id() + " does not go with --" + kind.id());
+        }
+        chosen = kind;
+      }
+    }
+    return chosen;
   }
 
   // Variables from files come first, so that --env overrides them.

@@ -5,6 +5,7 @@ import dev.skein.cli.value.CommandWords;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.cli.value.Quantity;
+import dev.skein.model.RuntimeKind;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -41,7 +42,11 @@ public final class ServiceFlags {
   static List<Flag> create() {
     List<Flag> flags = new ArrayList<>();
     flags.add(Flag.string("name", "string", "Name of the service"));
-    flags.add(process());
+    for (RuntimeKind kind : RuntimeKind.values()) {
+      if (kind != RuntimeKind.DEFAULT) {
+        flags.add(Flag.bool(kind.id(), "Run " + kind.singular() + " rather than a container"));
+      }
+    }
     flags.add(
         Flag.choice(
                 "mode",
@@ -107,10 +112,6 @@ public final class ServiceFlags {
     throw new IllegalArgumentException(
         "the mode of a service can't be changed, because what counts as its tasks would change:"
             + " remove the service and create it again");
-  }
-
-  private static Flag process() {
-    return Flag.bool("process", "Run a process of the host rather than a container");
   }
 
   private static void both(List<Flag> flags, Flag create, String type, String add, String remove) {

@@ -119,7 +119,7 @@ final class ServiceInspection {
 
   private static void container(JsonObject template, PrettyFields sheet) {
     JsonObject container = Json.object(template, "ContainerSpec");
-    boolean process = ProcessRuntime.is(template);
+    boolean process = !ProcessRuntime.of(template).hasImage();
     sheet.heading(process ? "ProcessSpec" : "ContainerSpec");
     if (!process) {
       sheet.inner("Image", Json.text(container, "Image"));

@@ -94,7 +94,7 @@ final class ServiceUpdate {
       if (arguments.has("args") || arguments.has("entrypoint")) {
         throw new UsageException("--args and --entrypoint do not go with a new command");
       }
-      if (!ProcessRuntime.is(Json.object(spec, "TaskTemplate"))) {
+      if (ProcessRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()) {
         throw new UsageException(
             "only a process service takes a command: use --args, --entrypoint");
       }

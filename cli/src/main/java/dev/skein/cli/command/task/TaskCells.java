@@ -5,6 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.ProcessRuntime;
+import dev.skein.model.RuntimeKind;
 
 /// The cells that the listings of services and of tasks share.
 public final class TaskCells {
@@ -15,12 +16,13 @@ public final class TaskCells {
   /// @param full whether to keep the digest
   public static String image(JsonObject taskTemplate, boolean full) {
     String image = Json.text(taskTemplate, "ContainerSpec.Image");
-    if (ProcessRuntime.is(taskTemplate)) {
+    RuntimeKind runtime = ProcessRuntime.of(taskTemplate);
+    if (!runtime.hasImage()) {
       JsonArray command = Json.array(taskTemplate, "ContainerSpec.Command");
       if (command.isEmpty()) {
         command = Json.array(taskTemplate, "ContainerSpec.Args");
       }
-      return command.isEmpty() ? "process" : "process: " + command.get(0).getAsString();
+      return command.isEmpty() ? runtime.id() : runtime.id() + ": " + command.get(0).getAsString();
     }
     int digest = image.indexOf("@sha256:");
     return full || digest < 0 ? image : image.substring(0, digest);

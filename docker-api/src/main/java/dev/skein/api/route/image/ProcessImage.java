@@ -4,8 +4,9 @@ import static dev.skein.api.http.ApiException.badRequest;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ServiceSpec;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /// An image name that means "no image": its services run host processes.
@@ -13,12 +14,10 @@ import java.util.regex.Pattern;
 /// Docker's clients can't name a runtime, so `docker service create skein/process sleep 100`
 /// selects the process runtime by this image, with any tag. They send the words after the image as
 /// `Args`, so the first is the program. `Command` and `Args` together always form the process's
-/// argument vector.
+/// argument vector. Each runtime without images has such a name.
 public final class ProcessImage {
-  static final String NAME = Defaults.PROCESS_IMAGE;
-  private static final String RUNTIME = Defaults.PROCESS_RUNTIME;
   private static final Pattern PATTERN =
-      Pattern.compile("(?:docker\\.io/)?" + NAME + "(?::[\\w.-]{1,128})?(?:@[\\w:+.-]{1,256})?");
+      Pattern.compile("(?:docker\\.io/)?skein/([a-z]+)(?::[\\w.-]{1,128})?(?:@[\\w:+.-]{1,256})?");
 
   private ProcessImage() {}
 
@@ -27,13 +26,22 @@ public final class ProcessImage {
   /// the service.
   public static void hideRuntime(JsonObject taskTemplate) {
     if (taskTemplate.get("Runtime") instanceof JsonPrimitive runtime
-        && runtime.getAsString().equals(RUNTIME)) {
+        && withoutImages(runtime.getAsString()).isPresent()) {
       taskTemplate.remove("Runtime");
     }
   }
 
   static boolean matches(String image) {
-    return PATTERN.matcher(image).matches();
+    return selectedBy(image).isPresent();
+  }
+
+  private static Optional<RuntimeKind> selectedBy(String image) {
+    var match = PATTERN.matcher(image);
+    return match.matches() ? withoutImages(match.group(1)) : Optional.empty();
+  }
+
+  private static Optional<RuntimeKind> withoutImages(String runtime) {
+    return RuntimeKind.named(runtime).filter(kind -> !kind.hasImage());
   }
 
   /// The spec with matching runtime and image.
@@ -42,30 +50,26 @@ public final class ProcessImage {
   public static ServiceSpec normalized(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
     var image = task.getContainerSpec().getImage();
-    var isProcessImage = matches(image);
-    if (task.getRuntime().equals(RUNTIME) && !image.isEmpty() && !isProcessImage) {
-      throw badRequest(
-          "TaskTemplate.ContainerSpec.Image: the runtime process has no images, got "
-              + image
-              + ": leave it out or use "
-              + NAME);
-    }
-    if (!isProcessImage && !task.getRuntime().equals(RUNTIME)) {
+    var runtime = selectedBy(image).or(() -> withoutImages(task.getRuntime())).orElse(null);
+    if (runtime == null) {
       return spec;
     }
-    if (!task.getRuntime().isEmpty() && !task.getRuntime().equals(RUNTIME)) {
+    if (!image.isEmpty() && !matches(image)) {
       throw badRequest(
-          "TaskTemplate.Runtime: the image "
-              + NAME
-              + " runs as process, not as "
-              + task.getRuntime());
+          "TaskTemplate.ContainerSpec.Image: the runtime %s has no images, got %s: leave it out or use %s"
+              .formatted(runtime.id(), image, runtime.placeholderImage()));
+    }
+    if (!task.getRuntime().isEmpty() && !task.getRuntime().equals(runtime.id())) {
+      throw badRequest(
+          "TaskTemplate.Runtime: the image %s runs as %s, not as %s"
+              .formatted(runtime.placeholderImage(), runtime.id(), task.getRuntime()));
     }
     var normalized = spec.toBuilder();
     normalized
         .getTaskTemplateBuilder()
-        .setRuntime(RUNTIME)
+        .setRuntime(runtime.id())
         .getContainerSpecBuilder()
-        .setImage(NAME);
+        .setImage(runtime.placeholderImage());
     return normalized.build();
   }
 }

@@ -15,7 +15,7 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.route.swarm.SwarmInfo;
-import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.SystemInfo;
@@ -23,7 +23,6 @@ import dev.skein.proto.v1.VersionInfo;
 import java.time.InstantSource;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
 import java.util.TreeMap;
 
 /// `/_ping`, `/version` and `/info`: the daemon and its machine, in or out of a swarm.
@@ -34,10 +33,6 @@ public record SystemRoutes(
     Inventory inventory,
     Host host,
     InstantSource clock) {
-  /// The capabilities that are task runtimes.
-  private static final Set<String> RUNTIMES =
-      Set.of(Defaults.PROCESS_RUNTIME, Defaults.CONTAINER_RUNTIME);
-
   /// Portainer's forms offer only these.
   private static final SystemInfo.Plugins DRIVERS =
       SystemInfo.Plugins.newBuilder()
@@ -113,7 +108,7 @@ public record SystemRoutes(
             .setMemTotal(description.getResources().getMemoryBytes())
             .setDockerRootDir(config.stateDirectory().toString())
             .setSystemTime(Times.timestamp(clock.instant()))
-            .setDefaultRuntime("process")
+            .setDefaultRuntime(RuntimeKind.PROCESS.id())
             .setPlugins(DRIVERS)
             .setLiveRestoreEnabled(true);
     new TreeMap<>(description.getEngine().getLabelsMap())
@@ -121,11 +116,11 @@ public record SystemRoutes(
     for (var capability : description.getCapabilitiesList()) {
       if (!capability.getAvailable()) {
         info.addWarnings("WARNING: no " + capability.getName() + ": " + capability.getReason());
-      } else if (RUNTIMES.contains(capability.getName())) {
+      } else if (RuntimeKind.named(capability.getName()).isPresent()) {
         info.putRuntimes(capability.getName(), Empty.getDefaultInstance());
       }
     }
-    if (info.containsRuntimes("container")) {
+    if (info.containsRuntimes(RuntimeKind.CONTAINER.id())) {
       info.setDriver("overlayfs").setLoggingDriver("json-file").setCgroupDriver("cgroupfs");
       inventory.count(info);
     }

@@ -8,7 +8,6 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -178,9 +177,9 @@ public final class ClusterState {
   /// A list, as only few tasks share a slot or belong to a service on one node. Planners visit all
   /// of them, and a list is walked several times as fast as a view.
   private static List<Task> list(Iterator<Task> tasks) {
-    var list = new ArrayList<Task>(4);
+    var list = new ArrayList<Task>(2);
     tasks.forEachRemaining(list::add);
-    return Collections.unmodifiableList(list);
+    return List.copyOf(list);
   }
 
   private Iterator<Task> tasks(Iterator<TaskIndex.Ref> refs) {

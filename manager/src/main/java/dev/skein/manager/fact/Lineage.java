@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 
@@ -42,13 +43,13 @@ public record Lineage(List<Task> tasks, long iteration) {
     return of(tasks, tasks.isEmpty() ? 0 : tasks.getFirst().getJobIteration().getIndex());
   }
 
-  private static Lineage of(Iterable<Task> tasks, long iteration) {
-    var sorted = new ArrayList<Task>();
-    tasks.forEach(sorted::add);
-    if (sorted.size() > 1) {
-      sorted.sort(BY_AGE);
-      putMovedBehindTheirOrigins(sorted);
+  private static Lineage of(Collection<Task> tasks, long iteration) {
+    if (tasks.size() < 2) {
+      return new Lineage(List.copyOf(tasks), iteration);
     }
+    var sorted = new ArrayList<>(tasks);
+    sorted.sort(BY_AGE);
+    putMovedBehindTheirOrigins(sorted);
     return new Lineage(sorted, iteration);
   }
 

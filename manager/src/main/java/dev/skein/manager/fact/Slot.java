@@ -2,6 +2,7 @@ package dev.skein.manager.fact;
 
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
 /// A place that successive tasks fill: a numbered one of a replicated service, or a global
@@ -55,7 +56,7 @@ public record Slot(String serviceId, int number, String nodeId, long iteration)
   }
 
   /// The tasks of the slot's place, including history and a job's other iterations.
-  public Iterable<Task> tasks(ClusterState state) {
+  public Collection<Task> tasks(ClusterState state) {
     if (isNowhere()) {
       return state.tasksOfSlot(serviceId, number).stream()
           .filter(task -> task.getNodeId().isEmpty())

@@ -63,6 +63,9 @@ public final class EvictPlanner implements Planner {
   }
 
   private Set<Slot> toLookAt(ClusterState state, Dirty dirty) {
+    if (held.isEmpty() && dirty.services().isEmpty()) {
+      return dirty.slots();
+    }
     var slots = new LinkedHashSet<>(dirty.slots());
     var services = new TreeSet<>(dirty.services());
     slots.forEach(slot -> services.add(slot.serviceId()));

@@ -37,6 +37,8 @@ final class Occupancy {
   private final Map<String, Map<String, Integer>> copies = new HashMap<>();
   private final SortedMap<NodeUse.Group, SortedSet<Task>> waiting = new TreeMap<>();
   private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
+  // Tasks that are accounted as they were placed, not as they are in the state; by id.
+  private final Map<String, Task> planned = new HashMap<>();
   private boolean roomMade;
 
   /// Moves on to another state.
@@ -48,26 +50,16 @@ final class Occupancy {
       state = ClusterState.empty();
       nodes.clear();
       copies.clear();
+      planned.clear();
       waiting.clear();
       requirements.clear();
     }
-    var before = state;
     for (var id : dirty.tasks()) {
-      var old = before.task(id);
-      var task = next.task(id);
-      roomMade |=
-          old != null
-              && isStarting(old)
-              && of(old.getNodeId()).isStarting(group(old))
-              && (task == null || !isStarting(task));
-      if (old != null) {
-        account(old, before, -1);
-      }
-      if (task != null) {
-        account(task, next, 1);
-      }
-      roomMade |= old != null && gaveBack(old, task);
+      var placed = planned.remove(id);
+      move(placed != null ? placed : state.task(id), next.task(id), next);
     }
+    planned.forEach((id, placed) -> move(placed, next.task(id), next));
+    planned.clear();
     for (var id : dirty.services()) {
       var service = next.service(id);
       if (service == null) {
@@ -81,6 +73,40 @@ final class Occupancy {
       }
     }
     state = next;
+  }
+
+  private void move(@Nullable Task old, @Nullable Task task, ClusterState next) {
+    if (old != null
+        && task != null
+        && isStarting(old)
+        && isStarting(task)
+        && hasSamePlace(old, task)) {
+      return;
+    }
+    if (old != null) {
+      roomMade |=
+          gaveBack(old, task)
+              || (isStarting(old)
+                  && of(old.getNodeId()).isStarting(group(old))
+                  && (task == null || !isStarting(task)));
+      account(old, state, -1);
+    }
+    if (task != null) {
+      account(task, next, 1);
+    }
+  }
+
+  private static boolean hasSamePlace(Task a, Task b) {
+    return a.getNodeId().equals(b.getNodeId())
+        && a.getSpecVersion() == b.getSpecVersion()
+        && a.getGenericResourcesList().equals(b.getGenericResourcesList());
+  }
+
+  /// Keeps the room that a placed task has [taken][#take] until the next state shows whether the
+  /// placement was committed.
+  void expect(Task placed) {
+    planned.put(placed.getId(), placed);
+    account(group(placed), placed, -1);
   }
 
   /// Loads one node's tasks only, to examine a few nodes of a state.

@@ -53,8 +53,7 @@ public final class SchedulePlanner implements Planner {
     var groups = groups(dirty);
     var round = new Round(state, now, groups.size());
     groups.forEach(round::place);
-    // The placements are only planned; the next state contains those that were committed.
-    round.placements.forEach(task -> occupancy.giveBack(task.getNodeId(), task));
+    round.placements.forEach(occupancy::expect);
     return round.plan.build();
   }
 

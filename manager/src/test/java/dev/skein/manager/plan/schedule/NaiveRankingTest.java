@@ -66,7 +66,10 @@ class NaiveRankingTest {
       var changes = planner.plan(state, dirty, NOW).changes();
       dirty = new Dirty();
       for (var change : changes) {
-        commit(change);
+        // Some changes are lost, as after a conflict.
+        if (random.nextInt(5) > 0) {
+          commit(change);
+        }
         if (change.hasUpdate()) {
           var task = change.getUpdate().getTask();
           chosen.put(task.getId(), task.getNodeId());

@@ -23,7 +23,7 @@ import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.state.ratis.NewerStateException;
+import dev.skein.state.NewerStateException;
 import dev.skein.state.ratis.RaftStorageException;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

@@ -4,7 +4,6 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupInfo;
-import dev.skein.state.ratis.NewerStateException;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.SealException;
 import java.io.IOException;

@@ -132,8 +132,10 @@ public final class ChangeSets {
     return kind == null ? Limits.BYTES_PER_OBJECT : kind.bytes();
   }
 
+  /// Checks a change set before it is proposed.
+  ///
   /// @throws StoreException.TooLargeException when the set exceeds a limit
-  static void requireWithinLimits(ChangeSet set) {
+  public static void requireWithinLimits(ChangeSet set) {
     if (set.getChangesCount() > Limits.CHANGES_PER_SET) {
       throw new StoreException.TooLargeException(
           "a change set of %d changes exceeds the limit of %d: split it"
@@ -152,12 +154,5 @@ public final class ChangeSets {
                 .formatted(change.getSerializedSize(), limit));
       }
     }
-  }
-
-  static StoreException.ConflictException conflict(Outcome outcome) {
-    return switch (outcome) {
-      case Outcome.Conflict(var message) -> new StoreException.ConflictException(message);
-      case Outcome.Accepted() -> throw new IllegalStateException("no conflict");
-    };
   }
 }

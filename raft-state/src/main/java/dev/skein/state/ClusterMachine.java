@@ -3,8 +3,6 @@ package dev.skein.state;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.state.ratis.MachineSnapshot;
-import dev.skein.state.ratis.ReplicatedMachine;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -21,7 +19,7 @@ public final class ClusterMachine implements ReplicatedMachine {
     return feed.state();
   }
 
-  Watch watch(Runnable available) {
+  public Watch watch(Runnable available) {
     return feed.watch(available);
   }
 

@@ -8,7 +8,6 @@ import dev.skein.model.Features;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.SnapshotHeader;
-import dev.skein.state.ratis.NewerStateException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

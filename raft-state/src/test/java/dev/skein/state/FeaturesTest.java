@@ -17,7 +17,6 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.SnapshotHeader;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ratis.NewerStateException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -14,21 +14,21 @@ import dev.skein.proto.v1.TaskStatus;
 import java.util.List;
 
 /// Small objects and change sets for tests of the state.
-final class Fixtures {
+public final class Fixtures {
   private Fixtures() {}
 
-  static Cluster cluster(String id) {
+  public static Cluster cluster(String id) {
     return Cluster.newBuilder().setId(id).build();
   }
 
-  static Node node(String id) {
+  public static Node node(String id) {
     return Node.newBuilder()
         .setId(id)
         .setDescription(NodeDescription.newBuilder().setHostname("host-" + id))
         .build();
   }
 
-  static Service service(String id, String name) {
+  public static Service service(String id, String name) {
     return Service.newBuilder()
         .setId(id)
         .setSpec(ServiceSpec.newBuilder().setName(name).putLabels("a", "1").putLabels("b", "2"))
@@ -36,7 +36,7 @@ final class Fixtures {
         .build();
   }
 
-  static Task task(String id, String serviceId, int slot) {
+  public static Task task(String id, String serviceId, int slot) {
     return Task.newBuilder()
         .setId(id)
         .setServiceId(serviceId)
@@ -49,7 +49,7 @@ final class Fixtures {
     return TaskStatus.newBuilder().setState(state).setMessage(state.name()).build();
   }
 
-  static ChangeSet set(Change... changes) {
+  public static ChangeSet set(Change... changes) {
     return set(0, changes);
   }
 

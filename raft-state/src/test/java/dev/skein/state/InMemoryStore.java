@@ -51,16 +51,15 @@ public final class InMemoryStore implements ClusterStore {
     if (newer != null) {
       throw new IllegalStateException(newer + " is beyond the cluster's feature level " + level);
     }
-    Applied applied;
     synchronized (this) {
       var state = feed.state();
-      applied = state.apply(state.index() + 1, List.of(set));
-      if (!(applied.outcomes().getFirst() instanceof Outcome.Conflict)) {
-        feed.publish(applied);
-        return applied.state();
+      var applied = state.apply(state.index() + 1, List.of(set));
+      if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+        throw new StoreException.ConflictException(message);
       }
+      feed.publish(applied);
+      return applied.state();
     }
-    throw ChangeSets.conflict(applied.outcomes().getFirst());
   }
 
   @Override

@@ -86,7 +86,7 @@ public enum Defect {
       1,
       List.of(
           new Redirection(
-              "dev.skein.state.RaftStore",
+              "dev.skein.state.ratis.RaftStore",
               "dev.skein.state.ratis.RaftNode",
               "propose",
               "proposeMostly"))),

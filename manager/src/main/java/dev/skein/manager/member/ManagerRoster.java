@@ -9,7 +9,6 @@ import dev.skein.state.ClusterStore;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoreException;
 import dev.skein.state.StoreException.ConflictException;
-import dev.skein.state.ratis.RaftException;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
 import java.time.InstantSource;
@@ -240,20 +239,6 @@ public final class ManagerRoster {
   }
 
   private CompletableFuture<Void> run(Runnable work) {
-    return CompletableFuture.runAsync(work, executor).exceptionally(ManagerRoster::translate);
-  }
-
-  private static @Nullable Void translate(Throwable failure) {
-    var cause = failure;
-    while (cause instanceof CompletionException && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
-    throw switch (cause) {
-      case RaftException.NotLeader e -> new StoreException.NotLeaderException(e.leader());
-      case RaftException e ->
-          new StoreException.UnavailableException(String.valueOf(e.getMessage()), e);
-      case RuntimeException e -> e;
-      default -> new CompletionException(cause);
-    };
+    return CompletableFuture.runAsync(work, executor);
   }
 }

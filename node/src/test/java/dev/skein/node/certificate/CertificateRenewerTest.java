@@ -22,8 +22,8 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
+import dev.skein.state.StoreException;
 import dev.skein.state.ratis.RaftConfig;
-import dev.skein.state.ratis.RaftException;
 import dev.skein.state.ratis.RaftListener;
 import dev.skein.state.ratis.RaftMember;
 import dev.skein.state.ratis.RaftNode;
@@ -256,7 +256,7 @@ final class CertificateRenewerTest {
           raft.propose(founding(managerNode()).toByteArray()).get(WAIT_SECONDS, TimeUnit.SECONDS);
           stored = true;
         } catch (ExecutionException e) {
-          assertThat(e).hasCauseInstanceOf(RaftException.class);
+          assertThat(e).hasCauseInstanceOf(StoreException.class);
         }
       }
     }

@@ -1,5 +1,8 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.StoreException;
+import dev.skein.state.StoreException.TooLargeException;
+import dev.skein.state.StoreException.UnavailableException;
 import dev.skein.state.ratis.Batch.Proposal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -41,7 +44,7 @@ final class GroupCommit {
   }
 
   private final Log log;
-  private final Supplier<RaftException> notLeader;
+  private final Supplier<StoreException> notLeader;
   private final Executor completions;
   private final AtomicInteger drainRequests = new AtomicInteger();
 
@@ -51,9 +54,9 @@ final class GroupCommit {
   private final Set<Batch> inFlight = new HashSet<>();
   private int proposals;
   private long bytes;
-  private @Nullable RaftException closed;
+  private @Nullable StoreException closed;
 
-  GroupCommit(Log log, Supplier<RaftException> notLeader, Executor completions) {
+  GroupCommit(Log log, Supplier<StoreException> notLeader, Executor completions) {
     this.log = log;
     this.notLeader = notLeader;
     this.completions = completions;
@@ -62,14 +65,17 @@ final class GroupCommit {
   /// @param record the record, or null for a barrier
   CompletableFuture<Applied> submit(byte @Nullable [] record, long deadlineNanos) {
     if (record != null && record.length > RaftLimits.RECORD_BYTES_MAX) {
-      return CompletableFuture.failedFuture(new RaftException.TooLarge(record.length));
+      return CompletableFuture.failedFuture(
+          new TooLargeException(
+              "record of %d bytes exceeds %d; split it"
+                  .formatted(record.length, RaftLimits.RECORD_BYTES_MAX)));
     }
     if (log.readiness() == Readiness.NOT_LEADER) {
       return CompletableFuture.failedFuture(notLeader.get());
     }
     Proposal proposal = new Proposal(record, deadlineNanos);
     synchronized (lock) {
-      RaftException refused = closed != null ? closed : overload(proposal);
+      StoreException refused = closed != null ? closed : overload(proposal);
       if (refused != null) {
         return CompletableFuture.failedFuture(refused);
       }
@@ -157,12 +163,8 @@ final class GroupCommit {
     if (unsent.isEmpty() && unknown.isEmpty()) {
       return; // Nearly always, and an exception is expensive.
     }
-    fail(
-        unsent,
-        new RaftException.Unavailable("no quorum of managers answered in time", false, null));
-    fail(
-        unknown,
-        new RaftException.Unavailable("no quorum of managers answered in time", true, null));
+    fail(unsent, new UnavailableException("no quorum of managers answered in time", null, false));
+    fail(unknown, new UnavailableException("no quorum of managers answered in time", null, true));
   }
 
   /// Fails all current and future proposals.
@@ -170,14 +172,14 @@ final class GroupCommit {
     List<Proposal> unsent;
     List<Proposal> unknown = new ArrayList<>();
     synchronized (lock) {
-      closed = new RaftException.Unavailable(reason, false, null);
+      closed = new UnavailableException(reason, null, false);
       unsent = new ArrayList<>(waiting);
       waiting.clear();
       unsent.forEach(this::release);
       inFlight.forEach(batch -> unknown.addAll(batch.proposals()));
     }
-    fail(unsent, new RaftException.Unavailable(reason, false, null));
-    fail(unknown, new RaftException.Unavailable(reason, true, null));
+    fail(unsent, new UnavailableException(reason, null, false));
+    fail(unknown, new UnavailableException(reason, null, true));
   }
 
   private @Nullable Batch next() {
@@ -227,14 +229,14 @@ final class GroupCommit {
     return new Batch(taken);
   }
 
-  private @Nullable RaftException overload(Proposal proposal) {
+  private @Nullable StoreException overload(Proposal proposal) {
     if (proposals >= RaftLimits.PROPOSALS_MAX) {
-      return new RaftException.Overloaded(
-          proposals + " proposals wait already, the most allowed; try again later");
+      return new UnavailableException(
+          proposals + " proposals wait already, the most allowed; try again later", null, false);
     }
     if (bytes + proposal.bytes() > RaftLimits.PROPOSAL_BYTES_MAX) {
-      return new RaftException.Overloaded(
-          bytes + " bytes of proposals wait already; try again later");
+      return new UnavailableException(
+          bytes + " bytes of proposals wait already; try again later", null, false);
     }
     return null;
   }
@@ -244,19 +246,19 @@ final class GroupCommit {
     bytes -= proposal.bytes();
   }
 
-  private RaftException outcome(Batch batch, Throwable failure) {
+  private StoreException outcome(Batch batch, Throwable failure) {
     if (batch.appended()) {
-      return new RaftException.Unavailable(
+      return new UnavailableException(
           "leadership was lost before the change was acknowledged; it may still take effect",
-          true,
-          failure);
+          failure,
+          true);
     }
-    return failure instanceof RaftException known
+    return failure instanceof StoreException known
         ? known
-        : new RaftException.Unavailable("the change was not logged", false, failure);
+        : new UnavailableException("the change was not logged", failure, false);
   }
 
-  private void fail(List<Proposal> failed, RaftException failure) {
+  private void fail(List<Proposal> failed, StoreException failure) {
     if (!failed.isEmpty()) {
       completions.execute(
           () -> failed.forEach(proposal -> proposal.future.completeExceptionally(failure)));

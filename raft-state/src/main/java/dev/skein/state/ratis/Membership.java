@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.StoreException;
+import dev.skein.state.StoreException.UnavailableException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,10 +34,10 @@ final class Membership {
   private final RaftServer.Division division;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong callIds = new AtomicLong();
-  private final Supplier<RaftException> notLeader;
+  private final Supplier<StoreException> notLeader;
   private final AtomicBoolean changing = new AtomicBoolean();
 
-  Membership(RaftServer.Division division, Supplier<RaftException> notLeader) {
+  Membership(RaftServer.Division division, Supplier<StoreException> notLeader) {
     this.server = division.getRaftServer();
     this.division = division;
     this.notLeader = notLeader;
@@ -207,7 +209,7 @@ final class Membership {
             throw notLeader.get();
           }
           if (cause != null || !answer.isSuccess()) {
-            throw new RaftException.Refused(
+            throw new UnavailableException(
                 otherwise + ": " + (cause == null ? "no reason given" : cause.getMessage()), cause);
           }
           return null;
@@ -221,7 +223,7 @@ final class Membership {
   }
 
   private static CompletableFuture<Void> refuse(String message) {
-    return CompletableFuture.failedFuture(new RaftException.Refused(message, null));
+    return CompletableFuture.failedFuture(new UnavailableException(message, null));
   }
 
   static RaftPeer peer(RaftMember member) {

@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.ReplicatedMachine;
+import dev.skein.state.StoreException;
 import dev.skein.state.ratis.GroupCommit.Readiness;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
@@ -122,8 +124,7 @@ public final class RaftNode implements AutoCloseable {
   ///
   /// @param record at most [RaftLimits#RECORD_BYTES_MAX] bytes; must not change any more
   /// @return its index and result once a quorum stored it and the local machine applied it; fails
-  ///     with a [RaftException]: `NotLeader`, `TooLarge` and `Overloaded` mean that nothing was
-  ///     logged, `Unavailable` tells whether something was
+  ///     with a [StoreException], which tells whether the record may have been logged
   public CompletableFuture<Applied> propose(byte[] record) {
     return commit.submit(record, deadline());
   }
@@ -135,7 +136,7 @@ public final class RaftNode implements AutoCloseable {
   /// [ReadRounds] confirms leadership, or a commit does if no majority answers in time: the barrier
   /// then joins the next log entry, or creates an empty one.
   ///
-  /// @return an index that the machine has reached at that point; fails with a [RaftException]
+  /// @return an index that the machine has reached at that point; fails with a [StoreException]
   public CompletableFuture<Long> readBarrier() {
     long deadline = deadline();
     if (readiness() != Readiness.READY) {
@@ -310,9 +311,9 @@ public final class RaftNode implements AutoCloseable {
         && running.getInfo().getCurrentTerm() == term;
   }
 
-  private RaftException notLeader() {
+  private StoreException notLeader() {
     String hint = leader().filter(id -> !id.equals(config.self().id())).orElse(null);
-    return new RaftException.NotLeader(hint);
+    return new StoreException.NotLeaderException(hint);
   }
 
   private void complete(Runnable task) {

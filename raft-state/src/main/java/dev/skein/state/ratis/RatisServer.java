@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.NewerStateException;
 import dev.skein.state.seal.SealException;
 import java.io.IOException;
 import java.net.BindException;

@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.StoreException.UnavailableException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -75,7 +76,7 @@ final class ReadRounds {
   /// Whether the machine has every change that was acknowledged before this call. False means only
   /// that no majority confirmed it.
   ///
-  /// @return fails with [RaftException.Overloaded]
+  /// @return fails with [UnavailableException]
   CompletableFuture<Boolean> confirm() {
     CompletableFuture<Boolean> round;
     synchronized (lock) {
@@ -83,8 +84,8 @@ final class ReadRounds {
       if (running) {
         if (waiting >= RaftLimits.PROPOSALS_MAX) {
           return CompletableFuture.failedFuture(
-              new RaftException.Overloaded(
-                  waiting + " reads wait already, the most allowed; try again later"));
+              new UnavailableException(
+                  waiting + " reads wait already, the most allowed; try again later", null, false));
         }
         waiting++;
         return round;

@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.MachineSnapshot;
+import dev.skein.state.ReplicatedMachine;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.io.UncheckedIOException;

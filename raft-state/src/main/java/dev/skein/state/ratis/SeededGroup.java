@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.MachineSnapshot;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;

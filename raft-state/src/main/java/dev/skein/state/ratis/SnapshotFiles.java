@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.MachineSnapshot;
+import dev.skein.state.ReplicatedMachine;
 import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.SealedInputStream;

@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.ReplicatedMachine;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;

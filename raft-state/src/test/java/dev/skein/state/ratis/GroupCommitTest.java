@@ -2,6 +2,7 @@ package dev.skein.state.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.state.StoreException.NotLeaderException;
 import java.util.ArrayDeque;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,7 @@ final class GroupCommitTest {
               entries.add(batch);
             }
           },
-          () -> new RaftException.NotLeader(null),
+          () -> new NotLeaderException(null),
           Runnable::run);
 
   @Test
@@ -58,7 +59,7 @@ final class GroupCommitTest {
     var answer = commit.submit(new byte[1], 1);
     readiness = GroupCommit.Readiness.NOT_LEADER;
     finish();
-    assertThat(answer.exceptionNow()).isInstanceOf(RaftException.NotLeader.class);
+    assertThat(answer.exceptionNow()).isInstanceOf(NotLeaderException.class);
     assertThat(inFlight()).isEmpty();
   }
 

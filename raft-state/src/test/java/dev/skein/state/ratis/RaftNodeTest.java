@@ -3,6 +3,10 @@ package dev.skein.state.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.state.StoreException;
+import dev.skein.state.StoreException.NotLeaderException;
+import dev.skein.state.StoreException.TooLargeException;
+import dev.skein.state.StoreException.UnavailableException;
 import dev.skein.state.ratis.TestCluster.Member;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -45,7 +49,7 @@ final class RaftNodeTest {
         assertThatThrownBy(() -> follower.node.propose(new byte[1]).get(60, TimeUnit.SECONDS))
             .cause()
             .isInstanceOfSatisfying(
-                RaftException.NotLeader.class,
+                NotLeaderException.class,
                 refused -> assertThat(refused.leader()).isEqualTo(leader.id.id()));
       }
     }
@@ -273,7 +277,7 @@ final class RaftNodeTest {
                   && Boolean.TRUE.equals(status(leader, alive).reachable()));
       assertThatThrownBy(() -> leader.node.removePeer(alive.id.id()).get(60, TimeUnit.SECONDS))
           .cause()
-          .isInstanceOf(RaftException.Refused.class)
+          .isInstanceOf(UnavailableException.class)
           .hasMessageContaining("quorum");
       leader.node.removePeer(dead.id.id()).get(60, TimeUnit.SECONDS);
       assertThat(leader.node.members()).hasSize(2);
@@ -319,10 +323,10 @@ final class RaftNodeTest {
       assertThatThrownBy(() -> write.get(60, TimeUnit.SECONDS))
           .isInstanceOf(ExecutionException.class)
           .cause()
-          .isInstanceOf(RaftException.class);
+          .isInstanceOf(StoreException.class);
       assertThatThrownBy(() -> read.get(60, TimeUnit.SECONDS))
           .cause()
-          .isInstanceOf(RaftException.class);
+          .isInstanceOf(StoreException.class);
       assertThat(leader.machine.get("a")).isEmpty();
     }
   }
@@ -446,7 +450,7 @@ final class RaftNodeTest {
       assertThatThrownBy(
               () -> leader.node.propose(new byte[largest.length + 1]).get(60, TimeUnit.SECONDS))
           .cause()
-          .isInstanceOf(RaftException.TooLarge.class)
+          .isInstanceOf(TooLargeException.class)
           .hasMessageContaining(Integer.toString(largest.length + 1));
       assertThat(leader.node.isLeader()).isTrue();
     }

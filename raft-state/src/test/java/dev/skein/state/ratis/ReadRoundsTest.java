@@ -3,6 +3,7 @@ package dev.skein.state.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.state.StoreException.UnavailableException;
 import dev.skein.state.ratis.ReadRounds.Leading;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -205,6 +206,7 @@ final class ReadRoundsTest {
       assertThat(rounds.confirm()).isNotDone();
     }
     assertThatThrownBy(() -> rounds.confirm().join())
-        .hasCauseInstanceOf(RaftException.Overloaded.class);
+        .cause()
+        .isInstanceOfSatisfying(UnavailableException.class, e -> assertThat(e.begun()).isFalse());
   }
 }

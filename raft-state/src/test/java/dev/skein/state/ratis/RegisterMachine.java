@@ -1,5 +1,8 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.MachineSnapshot;
+import dev.skein.state.NewerStateException;
+import dev.skein.state.ReplicatedMachine;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package dev.skein.state.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.state.NewerStateException;
 import dev.skein.state.ratis.TestCluster.Member;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;

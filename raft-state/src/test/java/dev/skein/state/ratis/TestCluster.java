@@ -1,5 +1,6 @@
 package dev.skein.state.ratis;
 
+import dev.skein.state.StoreException;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -192,7 +193,7 @@ final class TestCluster implements AutoCloseable {
             .propose(RegisterMachine.put(key, value))
             .get(60, TimeUnit.SECONDS);
       } catch (ExecutionException e) {
-        if (!(e.getCause() instanceof RaftException) || System.nanoTime() > deadline) {
+        if (!(e.getCause() instanceof StoreException) || System.nanoTime() > deadline) {
           throw new CompletionException(e.getCause());
         }
         LockSupport.parkNanos(5_000_000);

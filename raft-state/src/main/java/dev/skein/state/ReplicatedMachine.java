@@ -1,4 +1,4 @@
-package dev.skein.state.ratis;
+package dev.skein.state;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +25,8 @@ public interface ReplicatedMachine {
   /// applying waits for it.
   MachineSnapshot snapshot();
 
-  /// Entries between snapshots, as the state sets them; 0 leaves them to [RaftConfig].
+  /// Entries between snapshots, as the state sets them; 0 leaves them to the member's
+  /// configuration.
   default int snapshotEntries() {
     return 0;
   }

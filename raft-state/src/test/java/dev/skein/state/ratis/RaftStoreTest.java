@@ -1,4 +1,4 @@
-package dev.skein.state;
+package dev.skein.state.ratis;
 
 import static dev.skein.state.Fixtures.cluster;
 import static dev.skein.state.Fixtures.node;
@@ -9,12 +9,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.state.ratis.RaftConfig;
-import dev.skein.state.ratis.RaftListener;
-import dev.skein.state.ratis.RaftMember;
-import dev.skein.state.ratis.RaftNode;
-import dev.skein.state.ratis.RaftTiming;
-import dev.skein.state.ratis.RatisLogging;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterMachine;
+import dev.skein.state.Commit;
+import dev.skein.state.Limits;
+import dev.skein.state.SnapshotCodec;
+import dev.skein.state.StoreException;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
 import java.io.UncheckedIOException;

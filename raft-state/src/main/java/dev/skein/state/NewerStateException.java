@@ -1,4 +1,4 @@
-package dev.skein.state.ratis;
+package dev.skein.state;
 
 import java.io.IOException;
 

@@ -1,11 +1,16 @@
-package dev.skein.state;
+package dev.skein.state.ratis;
 
 import dev.skein.metrics.Latency;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.state.ratis.RaftException;
-import dev.skein.state.ratis.RaftNode;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterMachine;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Outcome;
+import dev.skein.state.StoreException;
+import dev.skein.state.Watch;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.LongAdder;
@@ -45,7 +50,7 @@ public final class RaftStore implements ClusterStore {
             (applied, failure) -> {
               if (failure != null) {
                 failures.increment();
-                throw storeException(failure);
+                throw new CompletionException(failure);
               }
               commits.addNanos(node.nanoTime() - began);
               return switch ((Outcome) applied.result()) {
@@ -58,15 +63,8 @@ public final class RaftStore implements ClusterStore {
 
   @Override
   public CompletableFuture<ClusterState> read() {
-    return node.readBarrier()
-        .handle(
-            (_, failure) -> {
-              if (failure != null) {
-                throw storeException(failure);
-              }
-              // The barrier completes once the machine has applied it.
-              return machine.state();
-            });
+    // The barrier completes once the machine has applied it.
+    return node.readBarrier().thenApply(_ -> machine.state());
   }
 
   @Override
@@ -84,22 +82,5 @@ public final class RaftStore implements ClusterStore {
         "skein_raft_proposals_failed_total",
         "Proposals that Raft refused or did not commit in time.",
         failures.sum());
-  }
-
-  private static RuntimeException storeException(Throwable failure) {
-    var cause = failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
-    return switch (cause) {
-      case RaftException.NotLeader notLeader ->
-          new StoreException.NotLeaderException(notLeader.leader());
-      case RaftException.TooLarge tooLarge ->
-          new StoreException.TooLargeException(String.valueOf(tooLarge.getMessage()));
-      case RaftException.Unavailable late ->
-          new StoreException.UnavailableException(
-              String.valueOf(late.getMessage()), late, late.outcomeUnknown());
-      case RaftException refused ->
-          new StoreException.UnavailableException(
-              String.valueOf(refused.getMessage()), refused, false);
-      case null, default -> new IllegalStateException("a failure that Raft does not name", cause);
-    };
   }
 }

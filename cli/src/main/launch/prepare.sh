@@ -44,11 +44,12 @@ keep() {
 
 client_cache=$target/client-$hash.aot
 daemon_cache=$target/daemon-$hash.aot
+manager_cache=$target/daemon-$hash-manager.aot
 
 # A cache also records its jars' times and the JVM, and depends on the flags.
 for cache in "$target"/*.aot*; do
   case $cache in
-    "$client_cache" | "$daemon_cache")
+    "$client_cache" | "$daemon_cache" | "$manager_cache")
       [ -n "$(find "$target/skein-cli.jar" "$target"/lib/*.jar "$here/jvm-flags.sh" "$java" -cnewer "$cache")" ] || continue
       ;;
   esac
@@ -61,7 +62,7 @@ if [ ! -f "$client_cache" ]; then
     dev.skein.cli.train.Train >/dev/null 2>&1 || true
   keep "$client_cache"
 fi
-if [ "${SKEIN_TRAIN:-}" != client ] && [ ! -f "$daemon_cache" ]; then
+if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ]; }; then
   . "$here/train-daemon.sh"
 fi
 

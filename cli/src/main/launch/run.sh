@@ -42,12 +42,14 @@ case $command in
 esac
 
 # Naming a missing cache is slower than naming none.
+top_layer=$target/${cache%.aot}-manager.aot
 if [ ! -f "$target/$cache" ]; then
   cache=-Xshare:auto
 elif [ "$command" != daemon ]; then
   cache=-XX:AOTCache=$target/$cache
 else
   cache=-XX:SharedArchiveFile=$target/$cache
+  [ ! -f "$top_layer" ] || cache=$cache:$top_layer
 fi
 export SKEIN_LAUNCHER="$self"
 set -f

@@ -1,5 +1,6 @@
-# Makes the daemon's start-up cache from the classes that two daemons load in the life of a small cluster.
-# prepare.sh sources this.
+# Makes the daemon's start-up cache in two layers: a worker's classes, and on top those that only a manager uses.
+# A worker then hardly touches the second, which saves it 6 MB of anonymous memory. Each is trained with the life
+# of a small cluster. prepare.sh sources this.
 work=$(mktemp -d)
 daemons=
 finish() {
@@ -10,11 +11,13 @@ trap finish EXIT
 # Builds that start together have close process ids, and need different addresses.
 network=127.89.$(($$ % 256))
 
-# daemon NAME: runs a daemon of the training cluster.
+# daemon NAME [FLAG...]: runs a daemon of the training cluster.
 daemon() {
+  name=$1
+  shift
   # shellcheck disable=SC2086
-  exec "$java" "-XX:DumpLoadedClassList=$work/$1.classes" $daemon_flags -cp "$all_jars" dev.skein.cli.Main daemon \
-    --socket "$work/$1.sock" --data-root "$work/$1" --hostname "$1" >"$work/$1.log" 2>&1
+  exec "$java" "$@" $daemon_flags -cp "$all_jars" dev.skein.cli.Main daemon \
+    --socket "$work/$name.sock" --data-root "$work/$name" --hostname "$name" >"$work/$name.log" 2>&1
 }
 
 # client NAME WORD...: a command at one of the daemons.
@@ -36,11 +39,11 @@ until_ok() {
   done
 }
 
-# a founds a swarm, b joins it as a manager, both run a service, and b becomes a worker.
+# train ROLE: a founds a swarm, b joins in that role, and both run a service.
 train() {
   until_ok client a info && until_ok client b info || return 1
   client a swarm init --advertise-addr "$network.1" --listen-addr "$network.1" || return 1
-  token=$(client a swarm join-token -q manager) || return 1
+  token=$(client a swarm join-token -q "$1") || return 1
   client b swarm join --token "$token" --advertise-addr "$network.2" --listen-addr "$network.2" "$network.1:2377" || return 1
   client a service create --name train --replicas 2 --publish 8000:80 --detach --process -- sleep 1000
   until_ok running
@@ -67,18 +70,27 @@ demoted() {
   client b node ls 2>&1 | grep -q 'not a swarm manager'
 }
 
+# live ROLE: trains the running daemons and ends them, which writes what they have learned.
+live() {
+  train "$1" >"$work/train.log" 2>&1 || cat "$work/train.log" "$work"/?.log >&2
+  leave || true
+  for pid in $daemons; do kill "$pid" && wait "$pid" || true; done
+  daemons=
+}
+
 daemon a &
 daemons=$!
-daemon b &
+daemon b "-XX:DumpLoadedClassList=$work/classes" &
 daemons="$daemons $!"
-train >"$work/train.log" 2>&1 || cat "$work/train.log" "$work"/?.log >&2
-leave || true
-for pid in $daemons; do kill "$pid" && wait "$pid" || true; done
-daemons=
-
-# Each list numbers its classes in its own way.
-awk '{ sub(/ id: [0-9]+$/, "") } !seen[$0]++' "$work"/?.classes >"$work/classes" || true
+live worker
 # shellcheck disable=SC2086
 "$java" -Xshare:dump "-XX:SharedClassListFile=$work/classes" "-XX:SharedArchiveFile=$daemon_cache.tmp" \
   $daemon_flags -cp "$all_jars" >/dev/null || true
 keep "$daemon_cache"
+
+daemon a "-XX:SharedArchiveFile=$daemon_cache" "-XX:ArchiveClassesAtExit=$manager_cache.tmp" &
+daemons=$!
+daemon b "-XX:SharedArchiveFile=$daemon_cache" &
+daemons="$daemons $!"
+live manager
+keep "$manager_cache"

@@ -48,14 +48,14 @@ class ClientPathTest {
   private static final String PATH_USERS =
       """
       Arguments AuditCommand BackupFlags CommandContext CompletionCommand ConfigCommands
-      ContainerFlags ContainerSheet Convergence DevDemo EngineClient EventsCommand ExecCommand
-      FileFlags HealthFlags ImageCommands ImagePinning InfoCommand JobProgress Json LoginStore
-      MountOption NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands
-      NodeInspection NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessRuntime
-      ProcessService Query ScheduleFlags ServiceAutoscale ServiceCreate ServiceExplain
-      ServiceInspection ServiceListing ServiceLogs ServiceProgress ServiceRollback ServiceScale
-      ServiceSpecEdit ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock
-      TaskCells TaskListing UnknownOutcomeException VersionCommand VolumeCommands
+      ContainerFlags ContainerSheet DevDemo EngineClient EventsCommand ExecCommand FileFlags
+      HealthFlags ImageCommands ImagePinning InfoCommand Json LoginStore MountOption
+      NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
+      NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessRuntime ProcessService
+      Query ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
+      ServiceInspection ServiceListing ServiceLogs ServiceRollback ServiceScale ServiceSpecEdit
+      ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock TaskCells TaskListing
+      UnknownOutcomeException VersionCommand VolumeCommands
       """;
 
   private static JavaClasses client() {

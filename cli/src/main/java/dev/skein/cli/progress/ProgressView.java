@@ -1,54 +1,58 @@
 package dev.skein.cli.progress;
 
 import dev.skein.cli.format.Human;
-import dev.skein.cli.progress.Convergence.Progress;
-import dev.skein.cli.progress.Convergence.Slot;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.model.ConvergenceRules;
 import dev.skein.model.UserText;
-import java.io.PrintStream;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.SlotProgress;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
 /// Shows a service's progress: on a terminal one line per slot, redrawn in place; elsewhere a new
 /// line for each change.
 final class ProgressView {
-  /// Maximum number of slot lines. A terminal shows only the totals of larger services.
-  static final int SLOT_LINES_MAX = 20;
 
   private static final int BAR_WIDTH = 50;
-  private static final int STAGES = 9;
+  private static final List<String> STAGES =
+      List.of(
+          "new allocated pending assigned accepted preparing ready starting running".split(" "));
   private static final int STATE_WIDTH = 9;
 
-  private final PrintStream out;
-  private final boolean terminal;
-  private final int columns;
+  private final CommandContext context;
+  private final String serviceId;
   private final Map<String, String> shown = new HashMap<>();
   private int drawn;
+  private boolean rollback;
 
-  ProgressView(PrintStream out, boolean terminal, int columns) {
-    this.out = out;
-    this.terminal = terminal;
-    this.columns = columns;
+  ProgressView(CommandContext context, String serviceId) {
+    this.context = context;
+    this.serviceId = serviceId;
   }
 
-  void show(Progress progress, String verify) {
-    List<String> lines = lines(progress, terminal);
+  void show(ServiceConvergence progress) {
+    rollback |= progress.getRollingBack();
+    List<String> lines = new ArrayList<>(totals(progress));
+    addSlots(progress, lines);
+    String verify = verification(progress);
     if (!verify.isEmpty()) {
       lines.add("verify: " + verify);
     }
     lines.replaceAll(UserText::oneLine);
-    if (terminal) {
+    if (context.terminal()) {
       redraw(lines);
     } else {
       for (String line : lines) {
         String key = line.substring(0, line.indexOf(':'));
         if (!line.equals(shown.put(key, line))) {
-          out.println(line);
+          context.println(line);
         }
       }
     }
-    out.flush();
+    context.out().flush();
   }
 
   private void redraw(List<String> lines) {
@@ -57,32 +61,60 @@ final class ProgressView {
       text.append("\u001b[").append(drawn).append('A');
     }
     for (String line : lines) {
-      text.append("\r\u001b[K").append(Human.ellipsis(line, columns)).append('\n');
+      text.append("\r\u001b[K").append(Human.ellipsis(line, context.columns())).append('\n');
     }
     // Clear the lines left from a longer view.
     text.append("\u001b[J");
     drawn = lines.size();
-    out.print(text);
+    context.out().print(text);
   }
 
-  static List<String> lines(Progress progress, boolean bars) {
-    List<String> lines = new ArrayList<>(progress.overall());
-    int count = progress.slots().size();
-    for (int i = 0; i < count; i++) {
-      Slot slot = progress.slots().get(i);
-      boolean troubled = !slot.problem().isEmpty() && !slot.running();
-      if (bars ? count > SLOT_LINES_MAX : !troubled || i >= SLOT_LINES_MAX) {
-        continue;
-      }
-      lines.add((i + 1) + "/" + count + ": " + (troubled ? slot.problem() : bar(slot)));
+  private List<String> totals(ServiceConvergence progress) {
+    String count = progress.getAchievedTasks() + " out of " + progress.getWantedTasks();
+    if (progress.hasConcurrentTasks()) {
+      String active = progress.getSlotCount() + " out of " + progress.getConcurrentTasks();
+      return List.of("job progress: " + count + " complete", "active tasks: " + active + " tasks");
     }
-    return lines;
+    String overall = "overall progress: " + (rollback ? "rolling back update: " : "");
+    return progress.hasWantedTasks() ? List.of(overall + count + " tasks") : List.of();
   }
 
-  private static String bar(Slot slot) {
-    StringBuilder text = new StringBuilder(slot.state());
+  /// A terminal shows all slots, or none if the answer has too many to list. Elsewhere only
+  /// problems are shown.
+  private void addSlots(ServiceConvergence progress, List<String> lines) {
+    long count = progress.getSlotCount();
+    for (int i = 0; i < progress.getSlotsCount(); i++) {
+      SlotProgress slot = progress.getSlots(i);
+      boolean troubled = !slot.getProblem().isEmpty();
+      if (context.terminal() ? count <= ConvergenceRules.SLOTS_MAX : troubled) {
+        lines.add((i + 1) + "/" + count + ": " + (troubled ? slot.getProblem() : bar(slot)));
+      }
+    }
+  }
+
+  private String verification(ServiceConvergence progress) {
+    String message = progress.getMessage();
+    return switch (progress.getState()) {
+      case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE ->
+          message.isEmpty() ? "Service " + serviceId + " converged" : message;
+      case CONVERGENCE_STATE_VERIFYING -> {
+        long seconds =
+            progress.getStableIn().getSeconds() + Integer.signum(progress.getStableIn().getNanos());
+        String unit = seconds == 1 ? " second" : " seconds";
+        yield "Waiting " + seconds + unit + " to verify that tasks are stable...";
+      }
+      default -> "";
+    };
+  }
+
+  private static String bar(SlotProgress slot) {
+    String state =
+        slot.hasState()
+            ? slot.getState().name().substring("TASK_STATE_".length()).toLowerCase(Locale.ROOT)
+            : "";
+    StringBuilder text = new StringBuilder(state);
     text.repeat(' ', Math.max(0, STATE_WIDTH - text.length())).append(" [");
-    int filled = BAR_WIDTH * slot.stage() / STAGES;
+    int filled = BAR_WIDTH * (STAGES.indexOf(state) + 1) / STAGES.size();
     text.repeat('=', filled);
     if (filled < BAR_WIDTH) {
       text.append('>').repeat(' ', BAR_WIDTH - filled - 1);

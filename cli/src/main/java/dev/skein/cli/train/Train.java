@@ -48,6 +48,11 @@ public final class Train {
        "CreatedAt":"2026-01-01T00:00:00Z","Spec":{"ContainerSpec":{"Image":"a"}},
        "Status":{"State":"running","Timestamp":"2026-01-01T00:00:00Z","Err":"x"}}\
       """;
+  private static final String CONVERGENCE =
+      """
+      {"State":"converged","WantedTasks":1,"StableIn":1,"SlotCount":1,"Slots":[{"State":"running"}]}\
+      """;
+
   private static final List<String> COMMANDS =
       List.of(
           "version",
@@ -183,6 +188,9 @@ public final class Train {
       frame[7] = (byte) line.length;
       System.arraycopy(line, 0, frame, 8, line.length);
       return Answer.stream("application/vnd.docker.multiplexed-stream", frame);
+    }
+    if (path.endsWith("/convergence")) {
+      return Answer.json(200, CONVERGENCE);
     }
     if (request.method().equals("POST")) {
       return Answer.json(200, path.equals("/swarm/init") ? "\"n1\"" : "{\"ID\":\"s1\"}");

@@ -629,31 +629,6 @@ class ProgramTest {
   }
 
   @Test
-  void aScheduledJobThatIsForcedToRunIsWaitedFor() {
-    String job =
-        """
-        {"ID":"j1","Version":{"Index":42},"Spec":{"Name":"report","TaskTemplate":{},
-         "Schedule":{"Expression":"@daily"},"Mode":{"ReplicatedJob":{"TotalCompletions":1}}},
-         "JobStatus":{"JobIteration":{"Index":3}}}\
-        """;
-    skein
-        .on("GET /services/report", job)
-        .on("POST /services/j1/update", "{}")
-        .on("GET /services/j1", job.replace("\"Index\":3", "\"Index\":4"))
-        .on("GET /tasks", "[]")
-        .on("GET /nodes", "[]")
-        .on(
-            "GET /skein/v1/services/j1/explain",
-            "{\"Settled\":true,\"WantedTasks\":1,\"AchievedTasks\":0}");
-    Result result = skein.run("service", "update", "--force", "report");
-    assertThat(result.err()).contains("job failed: 1 of 1 tasks did not complete");
-    assertThat(result.code()).isEqualTo(1);
-    skein.on("GET /services/j1", job);
-    assertThat(skein.run("service", "update", "--label-add", "a=b", "report").out())
-        .contains("job suspended: no task shall complete");
-  }
-
-  @Test
   void updateEditsListsInPlace() {
     skein.on("GET /services/web", SERVICE).on("POST /services/", "{}");
     Result result =
@@ -889,94 +864,6 @@ class ProgramTest {
                 + "\"Args\":[\"-g\",\"daemon off;\"]}},\"Mode\":{\"Global\":{}}}");
     assertThat(skein.run("service", "create", "--mode", "global", "--replicas", "2", "x").code())
         .isEqualTo(2);
-  }
-
-  @Test
-  void anAttachedScaleWaitsUntilTheServiceIsStable() {
-    skein
-        .on("GET /services/", SERVICE.replace("\"Replicas\":2", "\"Replicas\":1"))
-        .on("POST /services/", "{}")
-        .on("GET /tasks", TASKS)
-        .on("GET /nodes", "[" + NODE + "]");
-    Result result = skein.run("service", "scale", "web=1");
-    assertThat(result.code()).isZero();
-    assertThat(result.out())
-        .isEqualTo(
-            """
-            web scaled to 1
-            overall progress: 1 out of 1 tasks
-            verify: Waiting 1 second to verify that tasks are stable...
-            verify: Service s1abcdefghijklmnop converged
-            """);
-  }
-
-  @Test
-  void anAttachedCommandOutlivesAnElectionButNotTheManagers() {
-    AtomicInteger looks = new AtomicInteger();
-    skein
-        .on("GET /services/web", SERVICE)
-        .on("POST /services/", "{}")
-        .on("GET /services/s1", SERVICE.replace("\"Replicas\":2", "\"Replicas\":1"))
-        .on("GET /nodes", "[]")
-        .on(
-            "GET /tasks",
-            () ->
-                looks.incrementAndGet() % 3 == 0
-                    ? Answer.json(200, TASKS)
-                    : Answer.json(503, "{\"message\":\"no leader\"}"));
-    assertThat(skein.run("service", "scale", "web=1").code()).isZero();
-    skein.refuse("GET /tasks", 503, "no leader");
-    Result result = skein.run("service", "scale", "web=1");
-    assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).isEqualTo("Error response from daemon: no leader\n");
-  }
-
-  @Test
-  void interruptingAnAttachedCommandLeavesTheWorkGoingOn() {
-    skein
-        .on("GET /services/", SERVICE)
-        .on("POST /services/", "{}")
-        .on("GET /tasks", "[]")
-        .on("GET /nodes", "[]")
-        .interruptAfter(3);
-    Result result = skein.run("service", "scale", "web=2");
-    assertThat(result.code()).isZero();
-    assertThat(result.out())
-        .endsWith(
-            """
-            Operation continuing in background.
-            Use `skein service ps s1abcdefghijklmnop` to check progress.
-            """);
-  }
-
-  @Test
-  void aPausedUpdateFailsTheAttachedCommand() {
-    skein
-        .on(
-            "GET /services/",
-            SERVICE.replace(
-                "\"ID\":\"s1abcdefghijklmnop\"",
-                "\"ID\":\"s1\",\"UpdateStatus\":{\"State\":\"paused\",\"Message\":\"task t"
-                    + " failed\"}"))
-        .on("POST /services/", "{}")
-        .on("GET /tasks", "[]")
-        .on("GET /nodes", "[]");
-    Result result = skein.run("service", "update", "--force", "web");
-    assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).isEqualTo("service update paused: task t failed\n");
-  }
-
-  @Test
-  void onATerminalEachSlotHasALineThatIsRedrawn() {
-    skein
-        .on("GET /services/", SERVICE.replace("\"Replicas\":2", "\"Replicas\":1"))
-        .on("POST /services/", "{}")
-        .on("GET /tasks", TASKS)
-        .on("GET /nodes", "[" + NODE + "]")
-        .onTerminal();
-    assertThat(skein.run("service", "scale", "web=1").out())
-        .contains("1/1: running   [==================================================]")
-        .contains("\u001b[3A");
   }
 
   @Test

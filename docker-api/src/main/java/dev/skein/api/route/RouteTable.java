@@ -27,6 +27,7 @@ import dev.skein.api.route.image.ImageRoutes;
 import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.network.NetworkRoutes;
 import dev.skein.api.route.service.ConfigRoutes;
+import dev.skein.api.route.service.ConvergenceRoutes;
 import dev.skein.api.route.service.RearrangeRoutes;
 import dev.skein.api.route.service.ServiceRoutes;
 import dev.skein.api.route.service.StatsRoutes;
@@ -80,6 +81,7 @@ public final class RouteTable {
     table.addAll(new NodeRoutes(client, node).operations());
     table.addAll(new NetworkRoutes(client, node, containers, clock).operations());
     table.addAll(new ServiceRoutes(client, node, names).operations());
+    table.addAll(new ConvergenceRoutes(client).operations());
     table.addAll(new UpgradeRoutes(client).operations());
     table.addAll(tasks.operations());
     table.addAll(new ImageRoutes(node).operations());

@@ -9,12 +9,14 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Listing;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.query.explain.Convergence;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.ControlGrpc;
+import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateObjectResponse;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -39,6 +41,7 @@ import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RemoveObjectResponse;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RemoveServiceResponse;
+import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.StatsRequest;
 import dev.skein.proto.v1.StatsResponse;
 import dev.skein.proto.v1.UpdateClusterRequest;
@@ -157,6 +160,18 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var state = Answer.await(store.read());
           return ServiceExplanation.of(
               state, Lookup.service(state, request.getRef()), clock.instant());
+        });
+  }
+
+  @Override
+  public void getConvergence(
+      ConvergenceRequest request, StreamObserver<ServiceConvergence> observer) {
+    Answer.to(
+        observer,
+        () -> {
+          var state = Answer.await(store.read());
+          return Convergence.of(
+              state, Lookup.service(state, request.getRef()), request, clock.instant());
         });
   }
 

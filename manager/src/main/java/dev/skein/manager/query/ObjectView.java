@@ -90,7 +90,7 @@ public final class ObjectView {
   }
 
   /// Adds the next run of a scheduled job.
-  static Service service(Service service) {
+  public static Service service(Service service) {
     var next = Jobs.isScheduled(service) ? CronSchedule.nextOf(service) : null;
     if (next == null) {
       return service;

@@ -101,6 +101,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Control/UpdateService", MANAGERS),
           Map.entry("skein.v1.Control/RemoveService", MANAGERS),
           Map.entry("skein.v1.Control/ExplainService", MANAGERS),
+          Map.entry("skein.v1.Control/GetConvergence", MANAGERS),
           Map.entry("skein.v1.Control/Rearrange", MANAGERS),
           Map.entry("skein.v1.Control/Stats", MANAGERS),
           Map.entry("skein.v1.Control/UpdateNode", MANAGERS),

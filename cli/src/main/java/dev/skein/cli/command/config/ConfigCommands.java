@@ -155,7 +155,8 @@ public enum ConfigCommands {
       if (!quiet) {
         context.println(Json.text(service, "Spec.Name"));
       }
-      worst = Math.max(worst, ServiceProgress.follow(context, client, service, quiet, false));
+      worst =
+          Math.max(worst, ServiceProgress.follow(context, client, Json.text(service, "ID"), quiet));
     }
     return worst;
   }

@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.command.task.Stats;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
@@ -14,6 +15,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.progress.ServiceProgress;
+import dev.skein.proto.v1.ConvergenceRequest;
 import java.io.IOException;
 import java.util.List;
 
@@ -61,9 +63,15 @@ public final class ServiceCommands {
       boolean rollback)
       throws IOException {
     context.announce(arguments.argument(0));
-    return arguments.is("detach")
-        ? ExitCode.SUCCESS
-        : ServiceProgress.follow(context, client, before, arguments.is("quiet"), rollback);
+    if (arguments.is("detach")) {
+      return ExitCode.SUCCESS;
+    }
+    ConvergenceRequest.Builder request =
+        ConvergenceRequest.newBuilder()
+            .setRef(Json.text(before, "ID"))
+            .setRollback(rollback)
+            .setAfterRun(Json.number(before, "JobStatus.JobIteration.Index", 0));
+    return ServiceProgress.follow(context, client, request, arguments.is("quiet"));
   }
 
   static Leaf rm() {

@@ -1,7 +1,6 @@
 package dev.skein.manager.query.explain;
 
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.plan.reconcile.NodeSlots;
 import dev.skein.manager.plan.reconcile.RunPlanner;
@@ -61,11 +60,7 @@ final class JobExplanation {
         running++;
       }
     }
-    var isWell =
-        status == TaskState.TASK_STATE_RUNNING
-            && !Lineage.isLost(task, state)
-            && !SlotSentence.isUnhealthy(task);
-    if (!isWell && status != TaskState.TASK_STATE_COMPLETE) {
+    if (!SlotSentence.isWell(task, state) && status != TaskState.TASK_STATE_COMPLETE) {
       toExplain.add(task);
     }
   }

@@ -41,6 +41,7 @@ public final class ServiceExplanation {
   private final ExplainServiceResponse.Builder answer = ExplainServiceResponse.newBuilder();
   private final Map<String, List<NodeRefusal>> refusals = new HashMap<>();
   private @Nullable PlacementReasons reasons;
+  private boolean withRefusals = true;
 
   private ServiceExplanation(ClusterState state, Service service, Instant now) {
     this.state = state;
@@ -56,6 +57,13 @@ public final class ServiceExplanation {
   /// @param now current time, for remaining delays
   public static ExplainServiceResponse of(ClusterState state, Service service, Instant now) {
     return new ServiceExplanation(state, service, now).answer();
+  }
+
+  /// As [#of], without each node's refusals, which take a pass over the whole cluster.
+  static ExplainServiceResponse withoutRefusals(ClusterState state, Service service, Instant now) {
+    var explanation = new ServiceExplanation(state, service, now);
+    explanation.withRefusals = false;
+    return explanation.answer();
   }
 
   private ExplainServiceResponse answer() {
@@ -158,9 +166,7 @@ public final class ServiceExplanation {
   }
 
   private boolean isWell(Task task) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
-        && !Lineage.isLost(task, state)
-        && !SlotSentence.isUnhealthy(task);
+    return SlotSentence.isWell(task, state);
   }
 
   private boolean isStopped() {
@@ -202,7 +208,7 @@ public final class ServiceExplanation {
             .setState(task.getStatus().getState())
             .setSentence(sentences.of(waitReasons.explained(task)))
             .setGivenUp(sentences.isGivenUp(task));
-    if (task.getStatus().getState() == TaskState.TASK_STATE_PENDING) {
+    if (withRefusals && task.getStatus().getState() == TaskState.TASK_STATE_PENDING) {
       // Pending tasks with the same revision and node are refused for the same reasons.
       slot.addAllRefusals(
           refusals.computeIfAbsent(

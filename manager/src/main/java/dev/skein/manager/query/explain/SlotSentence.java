@@ -27,7 +27,14 @@ import java.util.Locale;
 /// @param now current time, for remaining delays
 record SlotSentence(ClusterState state, Service service, ServiceRevisions revisions, Instant now) {
 
-  static boolean isUnhealthy(Task task) {
+  /// Whether a task runs, on a node that is up, and has not failed its health check.
+  static boolean isWell(Task task, ClusterState state) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+        && !Lineage.isLost(task, state)
+        && !isUnhealthy(task);
+  }
+
+  private static boolean isUnhealthy(Task task) {
     return task.getStatus().getHealth().getStatus() == HealthState.HEALTH_STATE_UNHEALTHY;
   }
 

@@ -1,0 +1,49 @@
+package dev.skein.api.route.service;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.ServiceConvergence;
+import io.grpc.StatusException;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// `/skein/v1/services/{id}/convergence`. It answers 501 while the leader is too old.
+public record ConvergenceRoutes(ControlClient control) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation(
+                "GET /skein/v1/services/{id}/convergence?observedMs&rollback&afterRun",
+                "service.convergence",
+                VIEW)
+            .answers(ServiceConvergence.class, this::convergence));
+  }
+
+  private ServiceConvergence convergence(ApiRequest<?> request) throws StatusException {
+    var asked = ConvergenceRequest.newBuilder().setRef(request.parameter("id"));
+    var observedMs = count(request, "observedMs");
+    if (observedMs != null) {
+      asked.setObserved(Times.proto(Duration.ofMillis(observedMs)));
+    }
+    var afterRun = count(request, "afterRun");
+    if (afterRun != null) {
+      asked.setAfterRun(afterRun);
+    }
+    return control.call().getConvergence(asked.setRollback(request.flag("rollback")).build());
+  }
+
+  private static @Nullable Integer count(ApiRequest<?> request, String name) {
+    var count = request.integer(name);
+    if (count != null && count < 0) {
+      throw badRequest("invalid '" + name + "' value '" + count + "', expected 0 or more");
+    }
+    return count;
+  }
+}

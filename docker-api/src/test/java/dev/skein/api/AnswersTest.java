@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.proto.v1.LogsResponse;
@@ -471,5 +473,23 @@ class AnswersTest {
       assertThat(node.getAsJsonObject("Memory").get(measure).getAsLong()).isPositive();
     }
     assertThat(node.get("Version").getAsString()).isEqualTo("0.1.0");
+  }
+
+  @Test
+  void aClientThatAsksForItGetsAMessageInProtobufsOwnFormat() throws Exception {
+    client.send(
+        "GET /skein/v1/doctor HTTP/1.1\r\nHost: a\r\nAccept: application/x-protobuf\r\n\r\n");
+    var answer = client.read();
+    assertThat(answer.headers()).containsEntry("content-type", "application/x-protobuf");
+    assertThat(ProtoJson.toJson(Diagnosis.parseFrom(answer.bytes())))
+        .isEqualTo(client.get("/skein/v1/doctor").json());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"observedMs=-1", "observedMs=1s", "afterRun=-1"})
+  void theParametersOfConvergenceAreCounts(String parameter) throws Exception {
+    var answer = client.get("/skein/v1/services/web/convergence?" + parameter);
+    assertThat(answer.status()).isEqualTo(400);
+    assertThat(answer.message()).contains(parameter.split("=", -1));
   }
 }

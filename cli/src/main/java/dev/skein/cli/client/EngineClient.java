@@ -16,7 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.util.Base64;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -45,6 +45,8 @@ public final class EngineClient implements Closeable {
 
   /// The HTTP status if the managers' answer to a change was lost: it may have been made.
   private static final int IN_DOUBT = 504;
+
+  static final String JSON = "application/json";
 
   private final Endpoint endpoint;
   private final @Nullable TlsFiles tls;
@@ -102,7 +104,7 @@ public final class EngineClient implements Closeable {
   ///
   /// @param path where an object has its name
   public Map<String, String> names(String target, String path) throws IOException {
-    Map<String, String> names = new HashMap<>();
+    Map<String, String> names = new LinkedHashMap<>();
     each(target, object -> names.put(Json.text(object, "ID"), Json.text(object, path)));
     return names;
   }
@@ -178,7 +180,7 @@ public final class EngineClient implements Closeable {
 
   /// As [#stream(String)], with another method.
   public Stream stream(String method, String target) throws IOException {
-    HttpConnection.Response response = send(method, target, null);
+    HttpConnection.Response response = send(method, target, null, JSON);
     if (response.status() >= 400) {
       throw refusal(response);
     }
@@ -257,19 +259,26 @@ public final class EngineClient implements Closeable {
 
   /// Reads an answer's whole body.
   @FunctionalInterface
-  private interface Reading<T> {
+  interface Reading<T> {
     T read(HttpConnection.Response response) throws IOException, Json.SyntaxException;
   }
 
   private <T> T exchange(
       String method, String target, @Nullable JsonElement body, Reading<T> reading)
       throws IOException {
+    return exchange(method, target, body, JSON, reading);
+  }
+
+  /// @param accept the media types that `reading` understands
+  <T> T exchange(
+      String method, String target, @Nullable JsonElement body, String accept, Reading<T> reading)
+      throws IOException {
     index = 0;
     CountDownLatch answered = new CountDownLatch(1);
     Watch watch = new Watch(this, answered, timeoutSeconds);
     watch.start();
     try {
-      HttpConnection.Response response = send(method, target, body);
+      HttpConnection.Response response = send(method, target, body, accept);
       if (response.status() >= 400) {
         ApiException refusal = refusal(response);
         throw refusal.status() == IN_DOUBT && !method.equals("GET")
@@ -320,8 +329,8 @@ public final class EngineClient implements Closeable {
         : new UnknownOutcomeException(message, target, body, cause);
   }
 
-  private HttpConnection.Response send(String method, String target, @Nullable JsonElement body)
-      throws IOException {
+  private HttpConnection.Response send(
+      String method, String target, @Nullable JsonElement body, String accept) throws IOException {
     byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
     HttpConnection current = connection;
     if (current == null) {
@@ -329,7 +338,7 @@ public final class EngineClient implements Closeable {
       connection = current;
     }
     try {
-      return current.exchange(method, target, "skein", registryAuth, json);
+      return current.exchange(method, target, accept, registryAuth, json);
     } catch (IOException e) {
       close();
       throw e;
@@ -398,12 +407,16 @@ public final class EngineClient implements Closeable {
         response.status(), message.isEmpty() ? "HTTP status " + response.status() : message);
   }
 
-  private static String readText(HttpConnection.Response response) throws IOException {
+  static String readText(HttpConnection.Response response) throws IOException {
+    return new String(readBytes(response), StandardCharsets.UTF_8);
+  }
+
+  static byte[] readBytes(HttpConnection.Response response) throws IOException {
     byte[] bytes = response.body().readNBytes(ANSWER_BYTES_MAX);
     if (bytes.length == ANSWER_BYTES_MAX) {
       throw new IOException("the answer is larger than " + ANSWER_BYTES_MAX + " bytes");
     }
-    return new String(bytes, StandardCharsets.UTF_8);
+    return bytes;
   }
 
   private UnreachableException unexpected(String target) {

@@ -68,11 +68,11 @@ final class HttpConnection implements Closeable {
 
   /// Sends a request and reads the head of its answer.
   Response exchange(
-      String method, String target, String host, String registryAuth, byte @Nullable [] json)
+      String method, String target, String accept, String registryAuth, byte @Nullable [] json)
       throws IOException {
     StringBuilder head = new StringBuilder(200);
-    head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: ").append(host);
-    head.append("\r\nUser-Agent: skein\r\nAccept: application/json\r\n");
+    head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: skein");
+    head.append("\r\nUser-Agent: skein\r\nAccept: ").append(accept).append("\r\n");
     if (!registryAuth.isEmpty()) {
       head.append("X-Registry-Auth: ").append(registryAuth).append("\r\n");
     }

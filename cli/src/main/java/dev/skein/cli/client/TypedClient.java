@@ -7,28 +7,28 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Features;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Calls the API with protobuf messages. They travel as the API's JSON, so a daemon of any release
-/// understands them. Calls fail as those of [EngineClient] do.
+/// Calls the API with protobuf messages. Calls fail as those of [EngineClient] do.
 ///
-/// The first message of a process builds protobuf's descriptors, which takes about half as long as
-/// a short command. The resident client does that only once.
+/// [#get] asks for protobuf's own format, which is quick to read. All else travels as JSON, as do
+/// the answers of older daemons and those that the daemon adds fields to. JSON needs protobuf's
+/// descriptors, and building them once takes as long as a short command.
 ///
 /// Each `prototype` is the default instance of the answer's type.
 public record TypedClient(EngineClient untyped) {
   /// Fetches a message.
+  @SuppressWarnings("unchecked") // A message's parser makes that message.
   public <M extends Message> M get(String target, M prototype) throws IOException {
-    return read(untyped.object(target), prototype);
-  }
-
-  /// Fetches a list of messages.
-  public <M extends Message> List<M> list(String target, M prototype) throws IOException {
-    List<M> all = new ArrayList<>();
-    each(target, prototype, all::add);
-    return all;
+    return untyped.exchange(
+        "GET",
+        target,
+        null,
+        ProtoJson.BINARY + ", " + EngineClient.JSON,
+        response ->
+            response.contentType().equals(ProtoJson.BINARY)
+                ? (M) prototype.getParserForType().parseFrom(EngineClient.readBytes(response))
+                : read(Json.parse(EngineClient.readText(response)), prototype));
   }
 
   /// Reads a list one message at a time, without holding all of it in memory.

@@ -1,5 +1,7 @@
 package dev.skein.cli.train;
 
+import com.google.protobuf.Message;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.Main;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.framework.CommandContext;
@@ -8,6 +10,16 @@ import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
 import dev.skein.cli.whoami.Identity;
 import dev.skein.cli.whoami.WhoamiServer;
+import dev.skein.proto.v1.ConvergenceState;
+import dev.skein.proto.v1.NodeSample;
+import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.ServiceSample;
+import dev.skein.proto.v1.SlotProgress;
+import dev.skein.proto.v1.StatsResponse;
+import dev.skein.proto.v1.TaskSample;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStats;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -47,10 +59,6 @@ public final class Train {
       {"ID":"t1","ServiceID":"s1","NodeID":"n1","Slot":1,"DesiredState":"running",
        "CreatedAt":"2026-01-01T00:00:00Z","Spec":{"ContainerSpec":{"Image":"a"}},
        "Status":{"State":"running","Timestamp":"2026-01-01T00:00:00Z","Err":"x"}}\
-      """;
-  private static final String CONVERGENCE =
-      """
-      {"State":"converged","WantedTasks":1,"StableIn":1,"SlotCount":1,"Slots":[{"State":"running"}]}\
       """;
 
   private static final List<String> COMMANDS =
@@ -190,7 +198,11 @@ public final class Train {
       return Answer.stream("application/vnd.docker.multiplexed-stream", frame);
     }
     if (path.endsWith("/convergence")) {
-      return Answer.json(200, CONVERGENCE);
+      return binary(
+          ServiceConvergence.newBuilder()
+              .setState(ConvergenceState.CONVERGENCE_STATE_CONVERGED)
+              .setWantedTasks(1)
+              .addSlots(SlotProgress.newBuilder().setState(TaskState.TASK_STATE_RUNNING)));
     }
     if (request.method().equals("POST")) {
       return Answer.json(200, path.equals("/swarm/init") ? "\"n1\"" : "{\"ID\":\"s1\"}");
@@ -209,8 +221,11 @@ public final class Train {
               "{\"Version\":{\"Index\":1},\"Spec\":{},"
                   + "\"JoinTokens\":{\"Worker\":\"w\",\"Manager\":\"m\"}}");
       case "/skein/v1/stats", "/skein/v1/services/web/stats" ->
-          Answer.json(
-              200, "{\"Nodes\":[{\"Usage\":{}}],\"Tasks\":[{\"Usage\":{}}],\"Services\":[{}]}");
+          binary(
+              StatsResponse.newBuilder()
+                  .addNodes(NodeSample.newBuilder().setUsage(NodeUsage.getDefaultInstance()))
+                  .addTasks(TaskSample.newBuilder().setUsage(TaskStats.getDefaultInstance()))
+                  .addServices(ServiceSample.getDefaultInstance()));
       case "/version" -> Answer.json(200, "{\"Version\":\"1\",\"ApiVersion\":\"1.47\"}");
       case "/events" ->
           Answer.stream(
@@ -221,5 +236,9 @@ public final class Train {
           Answer.json(
               200, path.startsWith("/nodes/") ? NODE : path.startsWith("/tasks/") ? TASK : SERVICE);
     };
+  }
+
+  private static Answer binary(Message.Builder message) {
+    return Answer.stream(ProtoJson.BINARY, message.build().toByteArray());
   }
 }

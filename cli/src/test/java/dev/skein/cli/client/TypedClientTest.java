@@ -4,12 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Empty;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.train.CannedDaemon;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -17,6 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class TypedClientTest {
+  private static final Node BINARY = Node.newBuilder().setId("binary").build();
+
   private final AtomicReference<String> answer = new AtomicReference<>("");
   private CannedDaemon daemon;
   private TypedClient client;
@@ -25,7 +30,12 @@ class TypedClientTest {
   void start(@TempDir Path directory) throws IOException {
     Path socket = directory.resolve("s");
     daemon =
-        new CannedDaemon(socket, _ -> Answer.json(200, answer.getAndSet("").replace('\'', '"')));
+        new CannedDaemon(
+            socket,
+            request ->
+                request.target().equals("/binary")
+                    ? Answer.stream(ProtoJson.BINARY, BINARY.toByteArray())
+                    : Answer.json(200, answer.getAndSet("").replace('\'', '"')));
     client = new TypedClient(new EngineClient(Endpoint.unix(socket), null));
   }
 
@@ -56,9 +66,9 @@ class TypedClientTest {
         .isEqualTo("{\"Name\":\"b\",\"Labels\":{},\"Role\":\"worker\"}");
 
     answer.set("[{'ID':'a'},{'ID':'b'}]");
-    assertThat(client.list("/nodes", Node.getDefaultInstance()))
-        .extracting(Node::getId)
-        .containsExactly("a", "b");
+    List<Node> nodes = new ArrayList<>();
+    client.each("/nodes", Node.getDefaultInstance(), nodes::add);
+    assertThat(nodes).extracting(Node::getId).containsExactly("a", "b");
   }
 
   @Test
@@ -76,5 +86,10 @@ class TypedClientTest {
     assertThatThrownBy(() -> get("{'Spec':{'Name':7}}"))
         .isInstanceOf(UnreachableException.class)
         .hasMessageContaining("Spec.Name: expected a string");
+  }
+
+  @Test
+  void anAnswerMayComeInProtobufsOwnFormat() throws IOException {
+    assertThat(client.get("/binary", Node.getDefaultInstance())).isEqualTo(BINARY);
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.api.http;
 
+import static io.netty.handler.codec.http.HttpHeaderNames.ACCEPT;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONNECTION;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_LENGTH;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_TYPE;
@@ -48,6 +49,7 @@ final class Exchange implements Runnable {
   private final HttpMethod method;
   private final HttpVersion version;
   private final String userAgent;
+  private final String accept;
   private final String registryAuth;
   private final ByteString body;
   private final boolean keepAlive;
@@ -72,6 +74,7 @@ final class Exchange implements Runnable {
     this.method = head.method();
     this.version = head.protocolVersion();
     this.userAgent = head.headers().get(USER_AGENT, "");
+    this.accept = head.headers().get(ACCEPT, "");
     this.registryAuth = head.headers().get("X-Registry-Auth", "");
     this.asksUpgrade = head.headers().contains(UPGRADE);
     this.keepAlive = HttpUtil.isKeepAlive(head);
@@ -114,7 +117,7 @@ final class Exchange implements Runnable {
   private Response answer() {
     try {
       return context.call(
-          () -> server.router().route(method.name(), uri, userAgent, registryAuth, body));
+          () -> server.router().route(method.name(), uri, userAgent, accept, registryAuth, body));
     } catch (Exception e) {
       var change = !method.equals(HttpMethod.GET) && !method.equals(HttpMethod.HEAD);
       return Failures.answer(e, change);

@@ -32,6 +32,7 @@ public record Request(
     ApiVersion version,
     boolean isVersioned,
     String userAgent,
+    String accept,
     Map<String, String> parameters,
     Map<String, List<String>> query,
     String registryAuth,

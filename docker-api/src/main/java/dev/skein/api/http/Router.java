@@ -25,12 +25,17 @@ public final class Router {
   /// Answers a request.
   ///
   /// @param uri from the request line
-  /// @param userAgent the header's value, or ""
+  /// @param userAgent the header's value, or ""; likewise `accept`
   /// @throws dev.skein.api.http.ApiException 404 without a matching route, 400 for a malformed URI
   ///     or an
   ///     unsupported version
   public Response route(
-      String method, String uri, String userAgent, String registryAuth, ByteString body)
+      String method,
+      String uri,
+      String userAgent,
+      String accept,
+      String registryAuth,
+      ByteString body)
       throws Exception {
     var question = uri.indexOf('?');
     var fullPath = question < 0 ? uri : uri.substring(0, question);
@@ -58,6 +63,7 @@ public final class Router {
                     version,
                     versioned.matches(),
                     userAgent,
+                    accept,
                     parameters,
                     query(uri),
                     registryAuth,

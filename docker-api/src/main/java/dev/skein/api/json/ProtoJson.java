@@ -5,13 +5,19 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.http.ApiException;
+import dev.skein.proto.v1.Options;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Instant;
+import java.util.List;
 
 /// Converts messages to the API's JSON and back, driven by their descriptors; the rules are at the
 /// top of `options.proto`. Stateless and thread-safe.
 public final class ProtoJson {
+  /// The media type of protobuf's own format. A client reads it without descriptors, which take as
+  /// long to build as a short command takes to run.
+  public static final String BINARY = "application/x-protobuf";
+
   private ProtoJson() {}
 
   /// A message as JSON. Unset and internal fields are absent.
@@ -22,6 +28,20 @@ public final class ProtoJson {
     } catch (IOException malformed) {
       throw new UncheckedIOException(malformed);
     }
+  }
+
+  /// Whether a message holds nothing that its JSON leaves out, so that it may be sent as [#BINARY].
+  public static boolean showsAllOf(Message message) {
+    for (var field : message.getAllFields().entrySet()) {
+      var values = field.getValue() instanceof List<?> list ? list : List.of(field.getValue());
+      if (field.getKey().getOptions().getExtension(Options.internal)
+          || values.stream()
+              .anyMatch(value -> value instanceof Message part && !showsAllOf(part))) {
+        return false;
+      }
+    }
+    // A newer leader's field may be internal too.
+    return message.getUnknownFields().isEmpty();
   }
 
   /// Reads a message from JSON. Names are case-insensitive, as in Go's decoder. Unknown fields are

@@ -9,6 +9,7 @@ import dev.skein.api.http.Failures;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
@@ -62,6 +63,12 @@ public final class Gateway {
     var isAllowed = Principals.has(principal, role);
     if (isAllowed && !declaration.audit().isRecorded()) {
       var answer = operation.handler().handle(request);
+      if (answer instanceof Message message
+          && http.accept().contains(ProtoJson.BINARY)
+          && ProtoJson.showsAllOf(message)) {
+        return new Response.Stream(ProtoJson.BINARY, sink -> sink.write(message.toByteArray()))
+            .at(request.index());
+      }
       return operation.reply().writer().apply(answer).at(request.index());
     }
     var entry = new AuditEntry(declaration, http, node.replica());

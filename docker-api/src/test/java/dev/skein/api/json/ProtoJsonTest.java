@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnknownFieldSet;
 import dev.skein.api.http.ApiException;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
@@ -236,5 +238,21 @@ class ProtoJsonTest {
                 ProtoJson.fromJson(
                     json("{\"TaskTemplate\":{\"PluginSpec\":{\"Name\":\"n\"}}}"), spec, true))
         .hasMessageContaining("PluginSpec is not supported yet");
+  }
+
+  @Test
+  void aMessageWithAnInternalOrUnknownFieldAnywhereMustNotBeSentWhole() {
+    var task = Task.newBuilder().setId("t");
+    var list = ListResponse.newBuilder();
+    list.addObjectsBuilder().setTask(task);
+    assertThat(ProtoJson.showsAllOf(list.build())).isTrue();
+
+    list.getObjectsBuilder(0).getTaskBuilder().getRunningSinceBuilder().setSeconds(1);
+    assertThat(ProtoJson.showsAllOf(list.build())).isFalse();
+
+    var newer = UnknownFieldSet.Field.newBuilder().addVarint(1).build();
+    task.setUnknownFields(UnknownFieldSet.newBuilder().addField(999, newer).build());
+    list.getObjectsBuilder(0).setTask(task);
+    assertThat(ProtoJson.showsAllOf(list.build())).isFalse();
   }
 }

@@ -51,6 +51,7 @@ class ProtoJsonPropertyTest extends ParserProperties {
             ApiVersion.MAX,
             false,
             "",
+            "",
             Map.of(),
             Map.of(),
             "",

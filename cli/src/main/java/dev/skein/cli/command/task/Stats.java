@@ -10,7 +10,6 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.Resources;
@@ -85,8 +84,8 @@ public final class Stats {
     List<Query> sources = new ArrayList<>();
     services.forEach(service -> sources.add(Query.of("/skein/v1/services", service)));
     if (services.isEmpty()) {
-      for (Node node : client.list("/nodes", Node.getDefaultInstance())) {
-        sources.add(Query.of("/skein/v1/nodes", node.getId()));
+      for (String id : client.untyped().names("/nodes", "ID").keySet()) {
+        sources.add(Query.of("/skein/v1/nodes", id));
       }
     }
     Listing<TaskSample> tasks = tasks();

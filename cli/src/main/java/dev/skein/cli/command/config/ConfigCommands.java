@@ -42,6 +42,8 @@ public enum ConfigCommands {
 
   private final String noun;
   private final String example;
+
+  @SuppressWarnings("ImmutableEnumChecker") // A record of two texts.
   private final Naming naming;
 
   /// The daemon refuses data of this size or more, so reading can stop here.

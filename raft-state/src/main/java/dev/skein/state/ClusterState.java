@@ -129,10 +129,6 @@ public final class ClusterState {
     return new View<>(() -> tasks(nodeTasks.group(nodeId)), () -> nodeTasks.count(nodeId));
   }
 
-  public int taskCountOfNode(String nodeId) {
-    return nodeTasks.count(nodeId);
-  }
-
   /// All tasks, old ones included, of one service on one node; by id.
   public Collection<Task> tasksOfServiceOnNode(String serviceId, String nodeId) {
     var from = new TaskIndex.Ref(serviceId, 0, "");

@@ -142,7 +142,7 @@ class ClusterStateTest {
     assertThat(ids(state.tasksOfNode("n1"))).containsExactly("g1", "t3");
     assertThat(ids(state.tasksOfServiceOnNode("s", "n1"))).containsExactly("t3");
     assertThat(state.taskCountOfService("s")).isEqualTo(3);
-    assertThat(state.taskCountOfNode("n2")).isEqualTo(1);
+    assertThat(state.tasksOfNode("n2")).hasSize(1);
     var gone = applied(state, ChangeSets.remove(Kinds.TASK, "t2"));
     assertThat(ids(gone.tasksOfService("s"))).containsExactly("t1", "t3");
     assertThat(ids(gone.tasksOfNode("n2"))).isEmpty();

@@ -2,8 +2,10 @@ package dev.skein.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class KindsTest {
@@ -19,5 +21,16 @@ class KindsTest {
     }
     assertThat(Kinds.of(0)).isNull();
     assertThat(Kinds.of(members.size() + 1)).isNull();
+  }
+
+  @Test
+  void aKindIsFoundByItsMessageAndReadsNameAndLabelsFromTheSpec() {
+    var kind = Kinds.ofMessage(Network.getDefaultInstance());
+    var network = Network.newBuilder();
+    network.getSpecBuilder().setName("back").putLabels("tier", "1");
+    assertThat(kind).isSameAs(Kinds.NETWORK);
+    assertThat(kind.name(network.build())).isEqualTo("back");
+    assertThat(kind.labels(network.build())).isEqualTo(Map.of("tier", "1"));
+    assertThat(kind.name(network.setPendingDelete(true).build())).isNull();
   }
 }

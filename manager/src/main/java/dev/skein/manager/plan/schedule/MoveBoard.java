@@ -30,16 +30,10 @@ public final class MoveBoard {
 
   /// A service with the requirements of its revisions; null when it is gone.
   public @Nullable ServiceRevisions revisions(String serviceId) {
-    var known = services.get(serviceId);
-    if (known == null) {
-      var service = state.service(serviceId);
-      if (service == null) {
-        return null;
-      }
-      known = new ServiceRevisions(service);
-      services.put(serviceId, known);
-    }
-    return known;
+    var service = state.service(serviceId);
+    return service == null
+        ? null
+        : services.computeIfAbsent(serviceId, _ -> new ServiceRevisions(service));
   }
 
   /// Whether the scheduler would place a task like this one on the node, and leave it there.

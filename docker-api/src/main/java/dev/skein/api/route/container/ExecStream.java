@@ -79,7 +79,8 @@ final class ExecStream {
   void startDetached() throws Exception {
     claim();
     var call = begin();
-    Thread.ofVirtual().name("api-exec").start(() -> carry(call, () -> ByteString.EMPTY, _ -> {}));
+    Runnable carrier = () -> carry(call, () -> ByteString.EMPTY, _ -> {});
+    Thread.ofVirtual().name("api-exec").start(Context.current().fork().wrap(carrier));
   }
 
   /// Starts it. Failures go into the stream, because Docker's client shows no others.

@@ -73,7 +73,7 @@ final class AccessStoryTest {
   private static final Set<Who> MEMBERS = Set.of(Who.MANAGER, Who.WORKER, Who.DEMOTED);
   private static final Set<Who> MANAGERS = Set.of(Who.MANAGER);
 
-  /// All RPCs; the test fails if one is missing.
+  /// All RPCs but those of `Control`, which are all for managers. The test fails if one is missing.
   private static final Map<String, Set<Who>> MAY_CALL =
       Map.ofEntries(
           Map.entry("skein.v1.CertificateAuthority/GetRootCertificate", ALL_IN_DATE),
@@ -94,25 +94,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.AuditTrail/Read", MANAGERS),
           Map.entry("skein.v1.Exec/Run", MANAGERS),
           Map.entry("skein.v1.Exec/Send", MANAGERS),
-          Map.entry("skein.v1.ExecRelay/Serve", MEMBERS),
-          Map.entry("skein.v1.Control/Get", MANAGERS),
-          Map.entry("skein.v1.Control/List", MANAGERS),
-          Map.entry("skein.v1.Control/CreateService", MANAGERS),
-          Map.entry("skein.v1.Control/UpdateService", MANAGERS),
-          Map.entry("skein.v1.Control/RemoveService", MANAGERS),
-          Map.entry("skein.v1.Control/ExplainService", MANAGERS),
-          Map.entry("skein.v1.Control/GetConvergence", MANAGERS),
-          Map.entry("skein.v1.Control/Rearrange", MANAGERS),
-          Map.entry("skein.v1.Control/Stats", MANAGERS),
-          Map.entry("skein.v1.Control/UpdateNode", MANAGERS),
-          Map.entry("skein.v1.Control/RemoveNode", MANAGERS),
-          Map.entry("skein.v1.Control/LeadNode", MANAGERS),
-          Map.entry("skein.v1.Control/UpdateCluster", MANAGERS),
-          Map.entry("skein.v1.Control/CreateObject", MANAGERS),
-          Map.entry("skein.v1.Control/UpdateObject", MANAGERS),
-          Map.entry("skein.v1.Control/RemoveObject", MANAGERS),
-          Map.entry("skein.v1.Control/Logs", MANAGERS),
-          Map.entry("skein.v1.Control/Events", MANAGERS));
+          Map.entry("skein.v1.ExecRelay/Serve", MEMBERS));
 
   /// Services within a daemon, which no port serves.
   private static final Set<String> LOCAL =
@@ -132,7 +114,11 @@ final class AccessStoryTest {
     CLUSTER.init(foreign);
 
     var methods = methods();
-    assertThat(methods.keySet()).isEqualTo(new TreeMap<>(MAY_CALL).keySet());
+    var mayCall = new TreeMap<>(MAY_CALL);
+    for (var method : ControlGrpc.getServiceDescriptor().getMethods()) {
+      mayCall.put(method.getFullMethodName(), MANAGERS);
+    }
+    assertThat(methods.keySet()).isEqualTo(mayCall.keySet());
 
     var channels =
         Map.of(
@@ -155,7 +141,7 @@ final class AccessStoryTest {
           var refused =
               status.getCode() == Status.Code.PERMISSION_DENIED
                   || status.getCode() == Status.Code.UNAUTHENTICATED;
-          if (refused == requireNonNull(MAY_CALL.get(method.getFullMethodName())).contains(who)) {
+          if (refused == requireNonNull(mayCall.get(method.getFullMethodName())).contains(who)) {
             wrong.add(who + " " + method.getFullMethodName() + ": " + status);
           }
         }

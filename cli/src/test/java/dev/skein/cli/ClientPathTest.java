@@ -52,7 +52,7 @@ class ClientPathTest {
       HealthFlags ImageCommands ImagePinning InfoCommand Json LoginStore MountOption
       NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
       NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessRuntime ProcessService
-      Query ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
+      Query Rebalance ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
       ServiceInspection ServiceListing ServiceLogs ServiceRollback ServiceScale ServiceSpecEdit
       ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock TaskCells TaskListing
       UnknownOutcomeException VersionCommand VolumeCommands

@@ -6,6 +6,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Builds a request target from path segments and query parameters, percent-encoded.
 public final class Query {
@@ -43,6 +44,11 @@ public final class Query {
   /// Appends a numeric parameter.
   public Query with(String name, long value) {
     return with(name, Long.toString(value));
+  }
+
+  /// Appends a parameter, unless its value is null.
+  public Query withAny(String name, @Nullable Object value) {
+    return value == null ? this : with(name, value.toString());
   }
 
   /// Appends the version of an object as it was read: the daemon refuses to change another one.

@@ -55,15 +55,12 @@ public final class Human {
 
   /// The time since `time`: `5 minutes ago`.
   public static String ago(Instant time, Instant now) {
-    return lowerFirst(duration(now.getEpochSecond() - time.getEpochSecond())) + " ago";
+    return words(time, now) + " ago";
   }
 
   /// The time between two instants: `5 minutes`, `about an hour`.
   public static String words(Instant from, Instant until) {
-    return lowerFirst(duration(until.getEpochSecond() - from.getEpochSecond()));
-  }
-
-  private static String lowerFirst(String words) {
+    String words = duration(until.getEpochSecond() - from.getEpochSecond());
     return words.substring(0, 1).toLowerCase(Locale.ROOT) + words.substring(1);
   }
 

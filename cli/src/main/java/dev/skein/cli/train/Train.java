@@ -11,6 +11,7 @@ import dev.skein.cli.train.CannedDaemon.Request;
 import dev.skein.cli.whoami.Identity;
 import dev.skein.cli.whoami.WhoamiServer;
 import dev.skein.proto.v1.ConvergenceState;
+import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.ServiceConvergence;
@@ -226,6 +227,9 @@ public final class Train {
                   .addNodes(NodeSample.newBuilder().setUsage(NodeUsage.getDefaultInstance()))
                   .addTasks(TaskSample.newBuilder().setUsage(TaskStats.getDefaultInstance()))
                   .addServices(ServiceSample.getDefaultInstance()));
+      case "/skein/v1/doctor" ->
+          binary(
+              Diagnosis.newBuilder().addFindings(Diagnosis.Finding.newBuilder().setPassed(true)));
       case "/version" -> Answer.json(200, "{\"Version\":\"1\",\"ApiVersion\":\"1.47\"}");
       case "/events" ->
           Answer.stream(
@@ -238,6 +242,8 @@ public final class Train {
     };
   }
 
+  /// No training command gets a message as JSON: with the classes of protobuf's descriptors in the
+  /// cache, every command would start a tenth later.
   private static Answer binary(Message.Builder message) {
     return Answer.stream(ProtoJson.BINARY, message.build().toByteArray());
   }

@@ -65,22 +65,17 @@ public final class MountOption {
       case "target", "dst", "destination" -> mount.addProperty("Target", value);
       case "readonly", "ro" -> mount.addProperty("ReadOnly", isOn(key, value));
       case "consistency" -> mount.addProperty("Consistency", value);
-      case "bind-propagation" -> Json.make(mount, "BindOptions").addProperty("Propagation", value);
-      case "bind-nonrecursive" ->
-          Json.make(mount, "BindOptions").addProperty("NonRecursive", isOn(key, value));
-      case "bind-create-src" ->
-          Json.make(mount, "BindOptions").addProperty("CreateMountpoint", isOn(key, value));
+      case "bind-propagation" -> Json.set(mount, "BindOptions.Propagation", value);
+      case "bind-nonrecursive" -> Json.set(mount, "BindOptions.NonRecursive", isOn(key, value));
+      case "bind-create-src" -> Json.set(mount, "BindOptions.CreateMountpoint", isOn(key, value));
       case "bind-recursive" -> recursion(Json.make(mount, "BindOptions"), value);
-      case "volume-nocopy" ->
-          Json.make(mount, "VolumeOptions").addProperty("NoCopy", isOn(key, value));
-      case "volume-subpath" -> Json.make(mount, "VolumeOptions").addProperty("Subpath", value);
+      case "volume-nocopy" -> Json.set(mount, "VolumeOptions.NoCopy", isOn(key, value));
+      case "volume-subpath" -> Json.set(mount, "VolumeOptions.Subpath", value);
       case "volume-label" -> put(Json.make(mount, "VolumeOptions.Labels"), value);
-      case "volume-driver" ->
-          Json.make(mount, "VolumeOptions.DriverConfig").addProperty("Name", value);
+      case "volume-driver" -> Json.set(mount, "VolumeOptions.DriverConfig.Name", value);
       case "volume-opt" -> put(Json.make(mount, "VolumeOptions.DriverConfig.Options"), value);
-      case "tmpfs-size" ->
-          Json.make(mount, "TmpfsOptions").addProperty("SizeBytes", Quantity.bytes(value));
-      case "tmpfs-mode" -> Json.make(mount, "TmpfsOptions").addProperty("Mode", mode(value));
+      case "tmpfs-size" -> Json.set(mount, "TmpfsOptions.SizeBytes", Quantity.bytes(value));
+      case "tmpfs-mode" -> Json.set(mount, "TmpfsOptions.Mode", mode(value));
       default ->
           throw new IllegalArgumentException(
               "unknown key '" + key + "': want for example type=volume,source=data,target=/data");

@@ -17,6 +17,8 @@ public record PublishedPort(
   /// Maximum number of ports in a range.
   public static final int RANGE_MAX = 1024;
 
+  private static final List<String> PROTOCOLS = List.of("tcp", "udp", "sctp");
+
   /// Parses the short form (`8080:80/udp`, `80`, `8000-8002:80-82`) or the long form
   /// (`published=8080,target=80,protocol=tcp,mode=ingress`).
   ///
@@ -41,8 +43,8 @@ public record PublishedPort(
       switch (LetterCase.lower(field.substring(0, equals).strip())) {
         case "published", "published_port" -> published = value;
         case "target", "target_port" -> target = value;
-        case "protocol" -> protocol = checkProtocol(value);
-        case "mode" -> mode = checkMode(value);
+        case "protocol" -> protocol = oneOf("protocol", value, PROTOCOLS);
+        case "mode" -> mode = oneOf("publish mode", value, List.of("ingress", "host"));
         default -> PortOption.of(field.substring(0, equals).strip()).set(options, value);
       }
     }
@@ -57,7 +59,7 @@ public record PublishedPort(
     String protocol = "tcp";
     int slash = text.indexOf('/');
     if (slash >= 0) {
-      protocol = checkProtocol(LetterCase.lower(text.substring(slash + 1)));
+      protocol = oneOf("protocol", LetterCase.lower(text.substring(slash + 1)), PROTOCOLS);
       ports = text.substring(0, slash);
     }
     int colon = ports.indexOf(':');
@@ -124,22 +126,12 @@ public record PublishedPort(
         "invalid " + which + " port: \"" + text + "\" (a number from 1 to 65535)");
   }
 
-  private static String checkProtocol(String value) {
-    return switch (value) {
-      case "tcp", "udp", "sctp" -> value;
-      default ->
-          throw new IllegalArgumentException(
-              "invalid protocol value '" + value + "': one of tcp, udp, sctp");
-    };
-  }
-
-  private static String checkMode(String value) {
-    return switch (value) {
-      case "ingress", "host" -> value;
-      default ->
-          throw new IllegalArgumentException(
-              "invalid publish mode value '" + value + "': one of ingress, host");
-    };
+  private static String oneOf(String what, String value, List<String> choices) {
+    if (!choices.contains(value)) {
+      throw new IllegalArgumentException(
+          "invalid %s value '%s': one of %s".formatted(what, value, String.join(", ", choices)));
+    }
+    return value;
   }
 
   /// The port in the API's format.

@@ -14,8 +14,8 @@ import java.util.List;
 /// Converts messages to the API's JSON and back, driven by their descriptors; the rules are at the
 /// top of `options.proto`. Stateless and thread-safe.
 public final class ProtoJson {
-  /// The media type of protobuf's own format. A client reads it without descriptors, which take as
-  /// long to build as a short command takes to run.
+  /// The media type of protobuf's own format. A client reads it without descriptors, which take
+  /// longer to build than a short command takes to run.
   public static final String BINARY = "application/x-protobuf";
 
   private ProtoJson() {}

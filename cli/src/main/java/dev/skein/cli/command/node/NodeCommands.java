@@ -83,8 +83,8 @@ public final class NodeCommands {
 
   static JsonElement post(EngineClient client, JsonObject node, JsonObject spec)
       throws IOException {
-    return client.post(
-        Query.of("/nodes", Json.text(node, "ID")).path("/update").version(node).toString(), spec);
+    Query query = Query.of("/nodes", Json.text(node, "ID")).path("/update").version(node);
+    return client.post(query.toString(), spec);
   }
 
   static Leaf update() {

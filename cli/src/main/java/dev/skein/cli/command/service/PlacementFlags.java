@@ -15,8 +15,7 @@ public final class PlacementFlags {
   private static final Flag GENERIC =
       Flag.list("generic-resource", "list", "Generic resource for each task, for example gpu=1")
           .reading(PlacementFlags::generic);
-  private static final String RESERVED = "TaskTemplate.Resources.Reservations";
-  private static final String GENERIC_RESOURCES = "GenericResources";
+  private static final String RESERVED = "TaskTemplate.Resources.Reservations.GenericResources";
 
   private PlacementFlags() {}
 
@@ -61,17 +60,16 @@ public final class PlacementFlags {
     if (added.isEmpty() && !arguments.has("generic-resource-rm")) {
       return;
     }
-    JsonArray all = Json.array(spec, RESERVED + "." + GENERIC_RESOURCES);
+    JsonArray all = Json.array(spec, RESERVED);
     arguments.remove("generic-resource-rm", kind -> remove(all, kind));
     added.forEach(each -> remove(all, each.kind));
     for (Generic each : added) {
       JsonObject resource = new JsonObject();
-      JsonObject discrete = Json.make(resource, "DiscreteResourceSpec");
-      discrete.addProperty("Kind", each.kind);
-      discrete.addProperty("Value", each.count);
+      Json.set(resource, "DiscreteResourceSpec.Kind", each.kind);
+      Json.set(resource, "DiscreteResourceSpec.Value", each.count);
       all.add(resource);
     }
-    Json.make(spec, RESERVED).add(GENERIC_RESOURCES, all);
+    Json.set(spec, RESERVED, all);
   }
 
   private static boolean remove(JsonArray resources, String kind) {

@@ -1,8 +1,10 @@
 package dev.skein.cli.command.service;
 
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -13,12 +15,6 @@ import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.UserText;
-import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Move;
-import dev.skein.proto.v1.NodeRemark;
-import dev.skein.proto.v1.RearrangeResponse;
-import dev.skein.proto.v1.Rearrangement;
-import dev.skein.proto.v1.RearrangementState;
 import java.io.IOException;
 import java.util.Map;
 import java.util.function.UnaryOperator;
@@ -105,50 +101,50 @@ public final class Rebalance {
   private static int run(
       CommandContext context, Arguments arguments, EngineClient client, Query query, boolean dryRun)
       throws IOException {
-    Long maxMoves = arguments.get("max-moves", Long.class);
-    if (maxMoves != null) {
-      query.with("maxMoves", maxMoves);
-    }
+    query.withAny("maxMoves", arguments.get("max-moves", Long.class));
     if (dryRun) {
       query.with("dryRun", "1");
     }
-    TypedClient typed = new TypedClient(client);
-    RearrangeResponse answer =
-        typed.post(query.toString(), null, RearrangeResponse.getDefaultInstance());
+    JsonElement answer = client.post(query.toString(), null);
     Map<String, String> names = client.names("/nodes", "Description.Hostname");
     names.putAll(client.names("/services", "Spec.Name"));
     UnaryOperator<String> name = id -> names.getOrDefault(id, id);
-    Listing<Move> moves =
-        new Listing<Move>(TABLE, "Task")
-            .field("Task", move -> name.apply(move.getServiceId()) + "." + move.getSlot())
-            .field("From", move -> name.apply(move.getFromNodeId()))
-            .field("To", move -> name.apply(move.getToNodeId()))
-            .addAll(answer.getMovesList());
+    Listing<JsonElement> moves =
+        new Listing<JsonElement>(TABLE, "Task")
+            .field(
+                "Task",
+                move -> name.apply(Json.text(move, "ServiceID")) + "." + Json.text(move, "Slot"))
+            .field("From", move -> name.apply(Json.text(move, "FromNodeID")))
+            .field("To", move -> name.apply(Json.text(move, "ToNodeID")))
+            .addAll(Json.array(answer, "Moves"));
     context.out().print(moves.render(arguments.text("format"), false));
-    answer.getEmptiedNodeIdsList().forEach(id -> context.println("emptied: " + name.apply(id)));
-    for (NodeRemark remark : answer.getRemarksList()) {
-      String why = UserText.oneLine(remark.getText());
-      context.println("stays: " + name.apply(remark.getNodeId()) + ": " + why);
+    Json.texts(answer, "EmptiedNodeIDs")
+        .forEach(id -> context.println("emptied: " + name.apply(id)));
+    for (JsonElement remark : Json.array(answer, "Remarks")) {
+      String why = UserText.oneLine(Json.text(remark, "Text"));
+      context.println("stays: " + name.apply(Json.text(remark, "NodeID")) + ": " + why);
     }
     context.out().flush();
     return dryRun || arguments.is("detach")
         ? ExitCode.SUCCESS
-        : follow(context, typed, answer.getId());
+        : follow(context, client, Json.text(answer, "ID"));
   }
 
   /// Waits until the rearrangement ends, and prints its result.
-  private static int follow(CommandContext context, TypedClient client, String id)
+  private static int follow(CommandContext context, EngineClient client, String id)
       throws IOException {
     context.interrupts().arm();
     while (true) {
-      Rearrangement now = client.get("/swarm", Cluster.getDefaultInstance()).getRearrangement();
-      if (!now.getId().equals(id)) {
+      JsonObject now = Json.object(client.object("/swarm"), "Rearrangement");
+      if (!Json.text(now, "ID").equals(id)) {
         context.println("Another rearrangement was begun since.");
         return ExitCode.SUCCESS;
       }
-      if (now.getState() != RearrangementState.REARRANGEMENT_STATE_MOVING) {
-        boolean completed = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
-        (completed ? context.out() : context.err()).println(UserText.oneLine(now.getMessage()));
+      String state = Json.text(now, "State");
+      if (!state.equals("moving")) {
+        boolean completed = state.equals("completed");
+        (completed ? context.out() : context.err())
+            .println(UserText.oneLine(Json.text(now, "Message")));
         return completed ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
       if (context.interrupts().await(WAIT_NANOS)) {

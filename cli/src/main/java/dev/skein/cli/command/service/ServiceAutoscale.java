@@ -101,30 +101,23 @@ final class ServiceAutoscale {
   }
 
   /// A service's autoscaling settings, in one or two lines.
-  static String text(JsonObject service) {
+  private static String text(JsonObject service) {
     JsonObject autoscale = Json.object(service, "Spec.Autoscale");
     if (autoscale.isEmpty()) {
       return "not scaled by itself";
     }
-    StringBuilder text = new StringBuilder();
-    text.append(Json.number(autoscale, "Min", 1))
-        .append(" to ")
-        .append(Json.number(autoscale, "Max", 0))
-        .append(" tasks");
-    target(text, autoscale, "TargetCPU", "% of CPU each");
-    target(text, autoscale, "TargetConnections", " open connections each");
-    target(text, autoscale, "TargetRPS", " connections per second each");
     String last = Json.text(service, "AutoscaleStatus.Message");
-    return last.isEmpty() ? text.toString() : text + "\nlast " + last;
+    return "%s to %s tasks"
+            .formatted(Json.number(autoscale, "Min", 1), Json.number(autoscale, "Max", 0))
+        + target(autoscale, "TargetCPU", "% of CPU each")
+        + target(autoscale, "TargetConnections", " open connections each")
+        + target(autoscale, "TargetRPS", " connections per second each")
+        + (last.isEmpty() ? "" : "\nlast " + last);
   }
 
-  private static void target(StringBuilder text, JsonObject json, String field, String words) {
-    if (Json.at(json, field) != null) {
-      String number = Json.text(json, field);
-      text.append(", ")
-          .append(number.endsWith(".0") ? number.substring(0, number.length() - 2) : number)
-          .append(words);
-    }
+  private static String target(JsonObject autoscale, String field, String words) {
+    String number = Json.text(autoscale, field).replaceFirst("\\.0$", "");
+    return number.isEmpty() ? "" : ", " + number + words;
   }
 
   private static Double readPercent(String text) {

@@ -80,18 +80,17 @@ public final class ServiceFlags {
     flags.add(Flag.string("image", "string", "Image that tasks run"));
     flags.add(
         Flag.of("args", "command", "Arguments of the command, as one text", CommandWords::split));
-    both(flags, PUBLISH, "port", "Add or change a published port", "Remove by the target port");
+    both(flags, PUBLISH, "Add or change a published port", "Remove by the target port");
     flags.addAll(NetworkFlags.update());
-    both(flags, ENV, "list", "Add or change an environment variable", "Remove a variable");
-    both(flags, LABEL, "list", "Add or change a label (KEY=VALUE)", "Remove a label by its key");
+    both(flags, ENV, "Add or change an environment variable", "Remove a variable");
+    both(flags, LABEL, "Add or change a label (KEY=VALUE)", "Remove a label by its key");
     both(
         flags,
         CONTAINER_LABEL,
-        "list",
         "Add or change a label of each task",
         "Remove a label of each task by its key");
-    both(flags, CONSTRAINT, "list", "Add a constraint", "Remove a constraint");
-    both(flags, PREFERENCE, "pref", "Add a preference", "Remove a preference");
+    both(flags, CONSTRAINT, "Add a constraint", "Remove a constraint");
+    both(flags, PREFERENCE, "Add a preference", "Remove a preference");
     flags.addAll(FileFlags.update());
     flags.addAll(ScheduleFlags.update());
     flags.addAll(PlacementFlags.update());
@@ -114,9 +113,9 @@ public final class ServiceFlags {
             + " remove the service and create it again");
   }
 
-  private static void both(List<Flag> flags, Flag create, String type, String add, String remove) {
+  private static void both(List<Flag> flags, Flag create, String add, String remove) {
     flags.add(create.named(create.name() + "-add", add));
-    flags.add(Flag.list(create.name() + "-rm", type, remove));
+    flags.add(Flag.list(create.name() + "-rm", create.type(), remove));
   }
 
   private static List<Flag> common() {

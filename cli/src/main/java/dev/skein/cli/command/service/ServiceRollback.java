@@ -17,22 +17,9 @@ import java.io.IOException;
 /// canaries.
 final class ServiceRollback {
   /// Restores the previous spec.
-  static final Request ROLLBACK =
-      new Request(
-          (client, service) ->
-              ServiceUpdate.post(client, service, Json.make(service, "Spec"), true),
-          true);
+  static final Request ROLLBACK = new Request(true);
 
-  private static final Request PROMOTE =
-      new Request(
-          (client, service) ->
-              client.post(
-                  Query.of("/skein/v1/services", Json.text(service, "ID"))
-                      .path("/promote")
-                      .version(service)
-                      .toString(),
-                  new JsonObject()),
-          false);
+  private static final Request PROMOTE = new Request(false);
 
   private ServiceRollback() {}
 
@@ -60,11 +47,8 @@ final class ServiceRollback {
 
   /// A request about a service's last update.
   ///
-  /// @param post sends it, with the service's version as read
-  record Request(Post post, boolean rollback) implements Command.ClientAction {
-    interface Post {
-      void send(EngineClient client, JsonObject service) throws IOException;
-    }
+  /// @param rollback whether it undoes the update, or else promotes its canaries
+  record Request(boolean rollback) implements Command.ClientAction {
 
     @Override
     public int run(CommandContext context, Arguments arguments, EngineClient client)
@@ -80,7 +64,12 @@ final class ServiceRollback {
     JsonObject send(EngineClient client, String name) throws IOException {
       JsonObject service = ServiceCommands.require(client, name);
       try {
-        post.send(client, service);
+        if (rollback) {
+          ServiceUpdate.post(client, service, Json.make(service, "Spec"), true);
+        } else {
+          Query query = Query.of("/skein/v1/services", Json.text(service, "ID")).path("/promote");
+          client.post(query.version(service).toString(), new JsonObject());
+        }
         return service;
       } catch (ApiException e) {
         if (!e.isOutOfSequence()) {

@@ -53,14 +53,8 @@ final class ServiceSpecEdit {
     rollout("update", "UpdateConfig");
     rollout("rollback", "RollbackConfig");
     copy("max-unavailable", "MaxUnavailable");
-    Long replicas = arguments.get("replicas", Long.class);
-    if (replicas != null) {
-      setReplicas(spec, replicas);
-    }
-    Long concurrent = arguments.get("max-concurrent", Long.class);
-    if (concurrent != null) {
-      setMaxConcurrent(concurrent);
-    }
+    arguments.all("replicas", Long.class).forEach(replicas -> setReplicas(spec, replicas));
+    arguments.all("max-concurrent", Long.class).forEach(this::setMaxConcurrent);
   }
 
   /// Sets the number of tasks; for a job, the number of completions.

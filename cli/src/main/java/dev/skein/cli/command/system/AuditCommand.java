@@ -55,10 +55,7 @@ public final class AuditCommand {
     Filters.time(context, arguments, "since", query);
     Filters.time(context, arguments, "until", query);
     String tail = arguments.text("tail");
-    if (tail != null) {
-      query.with("tail", tail);
-    }
-    JsonObject answer = client.object(query.toString());
+    JsonObject answer = client.object(query.withAny("tail", tail).toString());
     String format = arguments.text("format");
     Listing<JsonElement> listing = listing(context.zone());
     for (JsonElement record : Json.array(answer, "Records")) {

@@ -65,10 +65,7 @@ public final class EventsCommand {
     Query query = Query.of("/events");
     Filters.time(context, arguments, "since", query);
     Filters.time(context, arguments, "until", query);
-    Long afterIndex = arguments.get("after-index", Long.class);
-    if (afterIndex != null) {
-      query.with("afterIndex", afterIndex);
-    }
+    query.withAny("afterIndex", arguments.get("after-index", Long.class));
     query.filters(Filters.of(arguments));
     ZoneId zone = context.zone();
     try (Reader reader =

@@ -51,11 +51,11 @@ class ClientPathTest {
       ContainerFlags ContainerSheet DevDemo EngineClient EventsCommand ExecCommand FileFlags
       HealthFlags ImageCommands ImagePinning InfoCommand Json LoginStore MountOption
       NetworkCommands NetworkCreate NetworkDoctor NetworkFlags NodeCommands NodeInspection
-      NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessRuntime ProcessService
+      NodeListing NodeLookup NodeRoles PlacementFlags PrettyFields ProcessService
       Query Rebalance ScheduleFlags ServiceAutoscale ServiceCommands ServiceCreate ServiceExplain
       ServiceInspection ServiceListing ServiceLogs ServiceRollback ServiceScale ServiceSpecEdit
       ServiceTasks ServiceUpdate SwarmBackup SwarmCa SwarmCommands SwarmLock TaskCells TaskListing
-      UnknownOutcomeException VersionCommand VolumeCommands
+      TemplateRuntime UnknownOutcomeException VersionCommand VolumeCommands
       """;
 
   private static JavaClasses client() {

@@ -302,6 +302,11 @@ class NetworkTest {
             .setProtocol(Protocol.PROTOCOL_SCTP);
     assertThatThrownBy(() -> service(spec.clone(), "host"))
         .hasMessageContaining("can't carry port 80/sctp");
+    var unknown = spec.clone();
+    unknown.getTaskTemplateBuilder().setRuntime("wasm");
+    assertThatThrownBy(() -> service(unknown))
+        .isInstanceOf(Rejection.class)
+        .hasMessageContaining("unknown runtime 'wasm': use process or container");
     port.getOptionsBuilder().setMaxRate(1);
     assertThatThrownBy(() -> service(spec.clone(), "bridge"))
         .hasMessageContaining("need tcp or udp");

@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.value.ProcessRuntime;
+import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.ImageName;
 import java.io.IOException;
 import java.util.List;
@@ -49,7 +49,7 @@ final class ImagePinning {
       throws IOException {
     String image = image(spec);
     // The daemon says what is wrong with a name.
-    if (!ProcessRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()
+    if (!TemplateRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()
         || !ImageName.isValid(image)) {
       return;
     }

@@ -13,8 +13,8 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.value.PortOption;
-import dev.skein.cli.value.ProcessRuntime;
 import dev.skein.cli.value.Quantity;
+import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.GoDuration;
 import java.io.IOException;
 import java.util.List;
@@ -119,7 +119,7 @@ final class ServiceInspection {
 
   private static void container(JsonObject template, PrettyFields sheet) {
     JsonObject container = Json.object(template, "ContainerSpec");
-    boolean process = !ProcessRuntime.of(template).hasImage();
+    boolean process = !TemplateRuntime.of(template).hasImage();
     sheet.heading(process ? "ProcessSpec" : "ContainerSpec");
     if (!process) {
       sheet.inner("Image", Json.text(container, "Image"));

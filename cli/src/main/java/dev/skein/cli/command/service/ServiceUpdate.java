@@ -12,7 +12,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.value.ProcessRuntime;
+import dev.skein.cli.value.TemplateRuntime;
 import java.io.IOException;
 import java.util.List;
 
@@ -94,7 +94,7 @@ final class ServiceUpdate {
       if (arguments.has("args") || arguments.has("entrypoint")) {
         throw new UsageException("--args and --entrypoint do not go with a new command");
       }
-      if (ProcessRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()) {
+      if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()) {
         throw new UsageException(
             "only a process service takes a command: use --args, --entrypoint");
       }

@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.value.ProcessRuntime;
+import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.RuntimeKind;
 
 /// The cells that the listings of services and of tasks share.
@@ -16,7 +16,7 @@ public final class TaskCells {
   /// @param full whether to keep the digest
   public static String image(JsonObject taskTemplate, boolean full) {
     String image = Json.text(taskTemplate, "ContainerSpec.Image");
-    RuntimeKind runtime = ProcessRuntime.of(taskTemplate);
+    RuntimeKind runtime = TemplateRuntime.of(taskTemplate);
     if (!runtime.hasImage()) {
       JsonArray command = Json.array(taskTemplate, "ContainerSpec.Command");
       if (command.isEmpty()) {

@@ -5,8 +5,8 @@ import dev.skein.cli.format.Json;
 import dev.skein.model.RuntimeKind;
 
 /// Finds the runtime of a task template.
-public final class ProcessRuntime {
-  private ProcessRuntime() {}
+public final class TemplateRuntime {
+  private TemplateRuntime() {}
 
   /// Checks the image too, because Docker's client and answers in Docker's format omit the runtime.
   /// A runtime that only a newer daemon knows counts as the default.
@@ -18,10 +18,5 @@ public final class ProcessRuntime {
       }
     }
     return RuntimeKind.named(Json.text(taskTemplate, "Runtime")).orElse(RuntimeKind.DEFAULT);
-  }
-
-  /// Whether its tasks are programs of their nodes.
-  public static boolean is(JsonObject taskTemplate) {
-    return !of(taskTemplate).hasImage();
   }
 }

@@ -8,7 +8,10 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Checks that Raft indexes agree with real time and with the values read. Takes O(n log n), so it
@@ -75,10 +78,7 @@ public final class IndexOrder {
 
   /// The first violation of each object.
   private static List<Violated> objects(List<Operation> history) {
-    Map<String, List<Operation>> byKey = new HashMap<>();
-    for (var operation : history) {
-      byKey.computeIfAbsent(operation.key(), _ -> new ArrayList<>()).add(operation);
-    }
+    var byKey = history.stream().collect(Collectors.groupingBy(Operation::key));
     return byKey.values().stream().map(IndexOrder::object).flatMap(Optional::stream).toList();
   }
 
@@ -139,16 +139,9 @@ public final class IndexOrder {
   }
 
   private static Optional<Violated> violated(String what, @Nullable Operation... operations) {
-    var witness = new ArrayList<String>();
-    var origin = Long.MAX_VALUE;
-    for (var operation : operations) {
-      origin = operation == null ? origin : Math.min(origin, operation.invokedNanos());
-    }
-    for (var operation : operations) {
-      if (operation != null) {
-        witness.add(operation.line(origin));
-      }
-    }
+    var present = Stream.of(operations).filter(Objects::nonNull).toList();
+    var origin = present.stream().mapToLong(Operation::invokedNanos).min().orElse(0);
+    var witness = present.stream().map(operation -> operation.line(origin)).toList();
     return Optional.of(new Violated(CHECK, what, witness));
   }
 }

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /// Checks, from the daemons' logs, that each term had at most one leader and that each manager's
@@ -22,18 +22,12 @@ public final class LeaderTerms {
   /// @param manager the manager's name
   public record Reign(String manager, long term) {}
 
-  /// The term in which, by this log line, the manager starts to lead; empty for other lines.
-  public static OptionalLong termOf(String logLine) {
-    var found = LEADS.matcher(logLine);
-    return found.find() ? OptionalLong.of(Long.parseLong(found.group(1))) : OptionalLong.empty();
-  }
-
   /// A manager's reigns, in log order.
   public static List<Reign> of(String manager, List<String> log) {
     return log.stream()
-        .map(LeaderTerms::termOf)
-        .filter(OptionalLong::isPresent)
-        .map(term -> new Reign(manager, term.getAsLong()))
+        .map(LEADS::matcher)
+        .filter(Matcher::find)
+        .map(found -> new Reign(manager, Long.parseLong(found.group(1))))
         .toList();
   }
 

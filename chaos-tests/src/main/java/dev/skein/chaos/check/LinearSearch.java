@@ -124,15 +124,8 @@ final class LinearSearch {
   private record Frame(int operation, int at, long state, int highest) {}
 
   /// A visited configuration: the state, and the placed operations relative to `lowest`.
-  private static final class Tried {
-    private final long[] words;
-    private final int hash;
-
-    Tried(long[] words) {
-      this.words = words;
-      this.hash = Arrays.hashCode(words);
-    }
-
+  @SuppressWarnings("ArrayRecordComponent") // Compared by the words' values.
+  private record Tried(long[] words) {
     @Override
     public boolean equals(Object other) {
       return other instanceof Tried that && Arrays.equals(words, that.words);
@@ -140,7 +133,7 @@ final class LinearSearch {
 
     @Override
     public int hashCode() {
-      return hash;
+      return Arrays.hashCode(words);
     }
   }
 

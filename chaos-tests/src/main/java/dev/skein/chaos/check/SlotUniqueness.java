@@ -3,7 +3,6 @@ package dev.skein.chaos.check;
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -89,8 +88,7 @@ public final class SlotUniqueness {
   private void violated(String place, String what, List<TaskView> tasks) {
     duplicates.add(place);
     if (violation == null) {
-      var witness = new ArrayList<String>();
-      tasks.forEach(task -> witness.add(task.toString()));
+      var witness = tasks.stream().map(TaskView::toString).toList();
       violation = new Verdict.Violated(CHECK, what, witness);
     }
   }

@@ -4,6 +4,7 @@ import dev.skein.chaos.history.Kind;
 import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.WatchEvent;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -220,12 +221,7 @@ public final class WatchOrder {
 
   /// Finds two watchers that received different events for the same part of the log.
   private static Optional<Verdict> differing(List<Stretch> stretches) {
-    var first = stretches.getFirst();
-    for (var stretch : stretches) {
-      if (stretch.events.size() > first.events.size()) {
-        first = stretch;
-      }
-    }
+    var first = Collections.max(stretches, Comparator.comparingInt(each -> each.events.size()));
     for (var stretch : stretches) {
       var after = Math.max(first.after, stretch.after);
       var end = Math.min(first.end(), stretch.end());

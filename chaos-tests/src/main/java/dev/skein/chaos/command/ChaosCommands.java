@@ -56,7 +56,6 @@ public final class ChaosCommands implements CommandProvider {
 
   private static Leaf explain() {
     return Leaf.of("FAULT", "Explain a fault: what happens, what should, and its options.")
-        .arguments(1, 1)
         .words(FaultListing.names())
         .examples("skein chaos explain partition.in")
         .does(

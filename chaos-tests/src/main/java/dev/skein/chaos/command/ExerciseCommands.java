@@ -101,7 +101,6 @@ final class ExerciseCommands {
             "[OPTIONS] EXERCISE|FILE",
             "Start an exercise in the local cluster. The trouble begins some seconds after you have"
                 + " written a prediction, or after a minute and a half without one.")
-        .arguments(1, 1)
         .words(Exercises.NAMES.toArray(String[]::new))
         .flags(SEED)
         .examples(

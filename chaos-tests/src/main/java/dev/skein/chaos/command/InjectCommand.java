@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +42,6 @@ final class InjectCommand {
             "Inject a fault into the node that this runs on as a task, hold it and undo it. An"
                 + " experiment on a cluster that is named by --host runs it; it is no command for"
                 + " people.")
-        .arguments(1, 1)
         .words(FaultListing.names())
         .flags(
             Flag.string("once", "name", "Do nothing if this was done under that name"),
@@ -100,13 +100,10 @@ final class InjectCommand {
       return true;
     }
     Files.createDirectories(directory);
-    var done = new ArrayList<Path>();
-    try (var files = Files.newDirectoryStream(directory)) {
-      files.forEach(done::add);
-    }
-    done.sort(null);
-    for (var old : done.subList(0, Math.max(0, done.size() - DONE_MAX))) {
-      Files.deleteIfExists(old);
+    try (var files = Files.list(directory)) {
+      for (var old : files.sorted(Comparator.reverseOrder()).skip(DONE_MAX).toList()) {
+        Files.deleteIfExists(old);
+      }
     }
     var mark = directory.resolve(Path.of(once).getFileName());
     if (Files.exists(mark)) {

@@ -23,25 +23,20 @@ final class Labs {
 
   /// The local cluster.
   ///
-  /// @throws FailureException if there is none
+  /// @throws FailureException if there is none, or another cluster is named
   static Lab of(CommandContext context) throws IOException {
-    return find(context)
+    if (isNamed(context)) {
+      // Don't hurt a cluster other than the named one.
+      throw new FailureException(
+          "exercises are for the local cluster (skein dev) only: leave --host and SKEIN_HOST away");
+    }
+    return local(context)
         .orElseThrow(
             () ->
                 new FailureException(
                     "there is no local cluster to experiment with; start one: skein dev up, or as"
                         + " root with a network and a disk for each node: skein dev up"
                         + " --isolated"));
-  }
-
-  /// The local cluster, if there is one.
-  static Optional<Lab> find(CommandContext context) throws IOException {
-    if (isNamed(context)) {
-      // Don't hurt a cluster other than the named one.
-      throw new FailureException(
-          "exercises are for the local cluster (skein dev) only: leave --host and SKEIN_HOST away");
-    }
-    return local(context);
   }
 
   private static Optional<Lab> local(CommandContext context) throws IOException {

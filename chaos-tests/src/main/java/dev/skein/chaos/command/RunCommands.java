@@ -6,7 +6,6 @@ import dev.skein.chaos.experiment.ExperimentReader.Bad;
 import dev.skein.chaos.experiment.ExperimentReader.Good;
 import dev.skein.chaos.experiment.ExperimentServices;
 import dev.skein.chaos.experiment.Plan;
-import dev.skein.chaos.experiment.Plan.Member;
 import dev.skein.chaos.experiment.ReportPage;
 import dev.skein.chaos.experiment.Run;
 import dev.skein.chaos.experiment.RunRecord;
@@ -21,6 +20,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.TextFile;
@@ -102,7 +102,6 @@ final class RunCommands {
             "Run an experiment against the local cluster, or against the one that --host names,"
                 + " where only nodes that carry the label chaos.allowed may be hurt. It ends with 0"
                 + " only if everything that was looked at held. ^C ends all faults.")
-        .arguments(1, 1)
         .flags(
             Flag.bool("dry-run", "Show what would be done, and do nothing"),
             Flag.uint("seed", "Use this seed and not the file's"),
@@ -124,7 +123,8 @@ final class RunCommands {
     }
     var experiment = read.withSeed(Optional.ofNullable(arguments.get("seed", Long.class)));
     var cluster = Labs.cluster(context, experiment.guard().requireLabel(), arguments.texts("via"));
-    var plan = Plan.of(experiment, members(context, cluster), fault -> fault.unsupported(cluster));
+    var members = Plan.members(cluster, context::nanoTime);
+    var plan = Plan.of(experiment, members, fault -> fault.unsupported(cluster));
     if (arguments.is("dry-run")) {
       show(context, experiment, plan);
       return plan.refusals().isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
@@ -170,19 +170,6 @@ final class RunCommands {
           "another experiment runs in this cluster, or was cut off; see: skein chaos status, and"
               + " skein chaos stop --all, with the same --host");
     }
-  }
-
-  private static List<Member> members(CommandContext context, Cluster cluster) {
-    var hurt = Plan.hurt(cluster, context::nanoTime);
-    return cluster.nodes().stream()
-        .map(
-            node ->
-                new Member(
-                    node.name(),
-                    node.isManager(),
-                    node.forbidden(),
-                    Optional.ofNullable(hurt.get(node.name()))))
-        .toList();
   }
 
   private static void show(CommandContext context, Experiment experiment, Plan plan) {
@@ -234,7 +221,6 @@ final class RunCommands {
             "List the runs, the latest last: those of the local cluster, or with --host those of"
                 + " all others; or show one, on the terminal or as one HTML file that needs no"
                 + " network.")
-        .arguments(0, 1)
         .flags(
             Flag.string("html", "file", "Write the run as an HTML file"),
             Flag.string("format", "string", "Format: table, json, raw or a template"),
@@ -251,8 +237,7 @@ final class RunCommands {
                 if (file != null) {
                   throw new UsageException("--html shows one run: name it");
                 }
-                list(context, arguments, store);
-                return ExitCode.SUCCESS;
+                return list(context, arguments, store);
               }
               var run = store.read(arguments.argument(0));
               if (file != null) {
@@ -270,7 +255,7 @@ final class RunCommands {
             });
   }
 
-  private static void list(CommandContext context, Arguments arguments, RunStore store)
+  private static int list(CommandContext context, Arguments arguments, RunStore store)
       throws IOException {
     var listing =
         new Listing<RunRecord>(
@@ -287,6 +272,6 @@ final class RunCommands {
     for (var id : store.ids()) {
       listing.addRow(listing.row(store.read(id)));
     }
-    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+    return Filters.print(context, arguments, listing);
   }
 }

@@ -20,14 +20,13 @@ record RunLock(Path file) implements AutoCloseable {
   static RunLock take(Path directory) throws IOException {
     Files.createDirectories(directory);
     var file = directory.resolve(FILE);
-    var other = ProcessStamp.read(directory.resolve(FILE));
+    var other = holder(directory);
     if (other.isPresent()) {
       throw new FailureException(
           "an experiment runs already (process %d); see: skein chaos status"
-              .formatted(other.get().pid()));
+              .formatted(other.get()));
     }
-    var self = ProcessHandle.current();
-    Files.writeString(file, ProcessStamp.of(self));
+    Files.writeString(file, ProcessStamp.of(ProcessHandle.current()));
     return new RunLock(file);
   }
 

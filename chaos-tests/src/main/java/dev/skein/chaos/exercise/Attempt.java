@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -138,16 +137,14 @@ public final class Attempt {
 
   /// The stored prediction; NaN if there is none.
   public double prediction() throws IOException {
-    var file = directory.resolve(PREDICTION);
-    return Files.exists(file) ? Double.parseDouble(Files.readString(file).strip()) : Double.NaN;
+    return read(PREDICTION, Double.class).orElse(Double.NaN);
   }
 
   /// Counts a hint.
   ///
   /// @return number of hints given before
   public int nextHint() throws IOException {
-    var file = directory.resolve(HINTS);
-    var before = Files.exists(file) ? Integer.parseInt(Files.readString(file).strip()) : 0;
+    int before = read(HINTS, Integer.class).orElse(0);
     write(HINTS, Integer.toString(before + 1));
     return before;
   }
@@ -163,8 +160,7 @@ public final class Attempt {
 
   /// Adds a score, unless the list is full.
   public void score(Scored scored) throws IOException {
-    var lines = new ArrayList<>(scores());
-    if (lines.size() < SCORES_MAX) {
+    if (scores().size() < SCORES_MAX) {
       Files.writeString(
           directory.resolve(SCORES),
           GSON.toJson(scored) + "\n",
@@ -179,11 +175,9 @@ public final class Attempt {
     if (!Files.exists(file)) {
       return List.of();
     }
-    var scores = new ArrayList<Scored>();
-    for (var line : Files.readAllLines(file)) {
-      scores.add(GSON.fromJson(line, Scored.class));
-    }
-    return scores;
+    return Files.readAllLines(file).stream()
+        .map(line -> GSON.fromJson(line, Scored.class))
+        .toList();
   }
 
   private <T> Optional<T> read(String name, Class<T> type) throws IOException {

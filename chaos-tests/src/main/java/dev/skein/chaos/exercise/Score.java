@@ -1,7 +1,6 @@
 package dev.skein.chaos.exercise;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 
 /// The score of an attempt, from 0 to 100, with the reason for each part. Pure.
@@ -49,30 +48,22 @@ public record Score(int total, List<Part> parts) {
 
   /// Scores an attempt.
   public static Score of(Evidence evidence) {
-    var parts = new ArrayList<Part>();
-    parts.add(
-        new Part(
-            "goal",
-            evidence.solved() ? GOAL : 0,
-            GOAL,
-            evidence.solved() ? "reached" : "not reached"));
-    parts.add(availability(evidence));
-    parts.add(recovery(evidence));
-    parts.add(prediction(evidence));
-    parts.add(
-        new Part(
-            "diagnosis",
-            evidence.diagnosed() ? DIAGNOSIS : 0,
-            DIAGNOSIS,
-            evidence.diagnosed() ? "right" : "wrong, or none"));
     if (evidence.lost() > 0) {
-      return new Score(
-          0,
-          List.of(
-              new Part(
-                  "safety", 0, 100, evidence.lost() + " acknowledged writes are lost: no points")));
+      var why = evidence.lost() + " acknowledged writes are lost: no points";
+      return new Score(0, List.of(new Part("safety", 0, 100, why)));
     }
-    return new Score(parts.stream().mapToInt(Part::points).sum(), List.copyOf(parts));
+    var parts =
+        List.of(
+            evidence.solved()
+                ? new Part("goal", GOAL, GOAL, "reached")
+                : new Part("goal", 0, GOAL, "not reached"),
+            availability(evidence),
+            recovery(evidence),
+            prediction(evidence),
+            evidence.diagnosed()
+                ? new Part("diagnosis", DIAGNOSIS, DIAGNOSIS, "right")
+                : new Part("diagnosis", 0, DIAGNOSIS, "wrong, or none"));
+    return new Score(parts.stream().mapToInt(Part::points).sum(), parts);
   }
 
   private static Part availability(Evidence evidence) {

@@ -22,7 +22,10 @@ record ApiVoters(Cluster cluster) implements Quorum.VoterSource {
   public List<Voter> voters(Set<String> silent) throws IOException {
     var asked = cluster.entries().stream().filter(entry -> !silent.contains(entry.name())).toList();
     var voters = new ArrayList<Voter>();
-    for (var node : nodes(asked)) {
+    if (asked.isEmpty()) {
+      throw new IOException("no manager can be asked");
+    }
+    for (var node : Manager.askInTurn(asked, ANSWER_SECONDS, client -> client.list("/nodes"))) {
       if (Json.text(node, "Spec.Role").equals("manager")) {
         var name = name(node);
         var entry = asked.stream().filter(each -> each.name().equals(name)).findFirst();
@@ -35,19 +38,6 @@ record ApiVoters(Cluster cluster) implements Quorum.VoterSource {
       }
     }
     return voters;
-  }
-
-  /// The nodes, from the first manager that answers.
-  private static List<JsonElement> nodes(List<Manager> managers) throws IOException {
-    var last = new IOException("no manager can be asked");
-    for (var manager : managers) {
-      try (var client = manager.client(ANSWER_SECONDS)) {
-        return client.list("/nodes").asList();
-      } catch (IOException e) {
-        last = e;
-      }
-    }
-    throw last;
   }
 
   private String name(JsonElement node) {

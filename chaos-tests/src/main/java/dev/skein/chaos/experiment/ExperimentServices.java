@@ -6,7 +6,6 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 
 /// The services that experiments created in a cluster, found by their label.
 public final class ExperimentServices {
@@ -15,7 +14,7 @@ public final class ExperimentServices {
 
   /// The services whose names start with a prefix, as the API shows them.
   public static List<JsonElement> find(Cluster cluster, String prefix) throws IOException {
-    var query = Query.of("/services").filters(Map.of("label", List.of(Cluster.LABEL))).toString();
+    var query = Query.of("/services").filter("label", Cluster.LABEL);
     return cluster.list(query).asList().stream()
         .filter(service -> Json.text(service, "Spec.Name").startsWith(prefix))
         .toList();

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -53,9 +52,15 @@ public record Plan(List<Entry> entries, List<String> refusals) {
   /// @param begins false for the end
   public record Event(Duration at, boolean begins, Entry entry) {}
 
-  /// The managers that are unhealthy before the run, by name, each with its problem.
-  public static Map<String, String> hurt(Cluster cluster, LongSupplier nanoTime) {
-    return Quorum.hurt(cluster, nanoTime);
+  /// The cluster's nodes as they are before a run.
+  public static List<Member> members(Cluster cluster, LongSupplier nanoTime) {
+    var hurt = Quorum.hurt(cluster, nanoTime);
+    var members = new ArrayList<Member>();
+    for (var node : cluster.nodes()) {
+      var trouble = Optional.ofNullable(hurt.get(node.name()));
+      members.add(new Member(node.name(), node.isManager(), node.forbidden(), trouble));
+    }
+    return members;
   }
 
   /// Plans an experiment for a cluster.

@@ -232,7 +232,7 @@ public final class Run {
     var found =
         new ArrayList<Verdict>(
             audit.of(history, load.workload().lastChange(), watching.reigns(), JUDGE_WITHIN));
-    found.add(watching.slots());
+    found.add(watching.slots().verdict());
     found.add(watching.endpoints());
     for (var check : experiment.verify()) {
       var unseen = unseen(check, watching);
@@ -244,7 +244,7 @@ public final class Run {
           .filter(verdict -> verdict.check().equals(check.verdict()))
           .findFirst()
           .map(Run::judged)
-          .map(judged -> check == Check.SLOTS_UNIQUE ? limited(judged, watching) : judged)
+          .map(judged -> check == Check.SLOTS_UNIQUE ? limited(judged, watching.slots()) : judged)
           .or(() -> converged(check))
           .ifPresent(verdicts::add);
     }
@@ -268,9 +268,9 @@ public final class Run {
   }
 
   /// Adds to a held check what could not be observed.
-  private static Judged limited(Judged judged, RunMonitor watching) {
-    return watching
-        .unseenSlots()
+  private static Judged limited(Judged judged, SlotWatch slots) {
+    return slots
+        .unseen()
         .filter(unseen -> judged.verdict().equals("held"))
         .map(unseen -> new Judged(judged.check(), judged.verdict(), judged.text() + " " + unseen))
         .orElse(judged);

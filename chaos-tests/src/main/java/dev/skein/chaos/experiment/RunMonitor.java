@@ -174,13 +174,8 @@ final class RunMonitor implements AutoCloseable {
     return Optional.ofNullable(leader);
   }
 
-  Verdict slots() {
-    return slots.verdict();
-  }
-
-  /// What can't be observed about the slots' tasks; empty if everything can.
-  Optional<String> unseenSlots() {
-    return slots.unseen();
+  SlotWatch slots() {
+    return slots;
   }
 
   synchronized Verdict endpoints() {

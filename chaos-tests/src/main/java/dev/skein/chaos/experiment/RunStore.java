@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
@@ -59,14 +58,12 @@ public final class RunStore {
   }
 
   private List<String> all() throws IOException {
-    var ids = new ArrayList<String>();
-    if (Files.isDirectory(runs)) {
-      try (var directories = Files.newDirectoryStream(runs)) {
-        directories.forEach(directory -> ids.add(String.valueOf(directory.getFileName())));
-      }
+    if (!Files.isDirectory(runs)) {
+      return List.of();
     }
-    ids.sort(String::compareTo);
-    return ids;
+    try (var directories = Files.list(runs)) {
+      return directories.map(each -> String.valueOf(each.getFileName())).sorted().toList();
+    }
   }
 
   /// The ids of the finished runs, oldest first.

@@ -38,11 +38,8 @@ public final class Screen {
     out.flush();
   }
 
-  /// Draws the picture.
+  /// Draws the picture; only if [#draws].
   synchronized void draw(List<String> picture) {
-    if (!terminal) {
-      return;
-    }
     erase();
     for (var line : picture) {
       out.println(line.length() < columns ? line : line.substring(0, columns - 1));

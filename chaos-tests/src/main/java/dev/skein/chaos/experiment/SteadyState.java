@@ -61,7 +61,7 @@ final class SteadyState implements AutoCloseable {
               ? Optional.empty()
               : Optional.of("converged: " + watching.missing());
       case SLOTS_UNIQUE ->
-          watching.slots() instanceof Verdict.Violated violated
+          watching.slots().verdict() instanceof Verdict.Violated violated
               ? Optional.of("slots_unique: " + violated.what())
               : Optional.empty();
       case LEADER_KNOWN ->

@@ -30,8 +30,8 @@ final class ClientFaults {
     // Nothing to undo if this process dies: its connections end with it.
     var deadman = site.arm(List.of());
     var flood =
-        ConnectionFlood.start(
-            site.cluster().network(),
+        new ConnectionFlood(
+            site.cluster().outside(),
             new InetSocketAddress(site.member().address(), site.number("port")),
             site.number("clients"),
             site.deadman());

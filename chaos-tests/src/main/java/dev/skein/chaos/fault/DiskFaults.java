@@ -94,7 +94,7 @@ final class DiskFaults {
       undo.add(List.of("kill", "-CONT", Long.toString(node.processes().getFirst())));
     }
     undo.add(site.startCommand());
-    var deadman = site.arm(undo);
+    site.arm(undo);
     Disk.fill(file);
     // A manager's log has allocated some megabytes ahead, which would last for a while: take them
     // too.
@@ -107,8 +107,7 @@ final class DiskFaults {
     Disk.fill(file);
     return () -> {
       Files.deleteIfExists(file);
-      node.start();
-      deadman.disarm();
+      site.restart();
     };
   }
 
@@ -126,13 +125,12 @@ final class DiskFaults {
 
   private static Injection freeze(Site site) throws IOException {
     var data = site.node().data().toString();
-    var deadman = site.arm(List.of(List.of("fsfreeze", "-u", data), site.startCommand()));
+    site.arm(List.of(List.of("fsfreeze", "-u", data), site.startCommand()));
     SystemCommand.run("fsfreeze", "-f", data);
     return () -> {
       SystemCommand.run("fsfreeze", "-u", data);
       // A manager stops if its disk hangs for too long.
-      site.node().start();
-      deadman.disarm();
+      site.restart();
     };
   }
 
@@ -140,24 +138,22 @@ final class DiskFaults {
     var data = site.node().data().toString();
     var going = site.node().beside("slow");
     Files.createFile(going);
-    var deadman = site.arm(List.of(List.of("rm", "-f", going.toString()), site.startCommand()));
+    site.arm(List.of(List.of("rm", "-f", going.toString()), site.startCommand()));
     // The script ends by itself and leaves the disk thawed; killing it could leave the disk frozen.
     var pulse = Detached.start(PULSE, going, data, site.text("ms"));
     return () -> {
       Files.deleteIfExists(going);
       pulse.onExit().join();
-      site.node().start();
-      deadman.disarm();
+      site.restart();
     };
   }
 
   private static Injection fail(Site site) throws IOException {
-    var deadman = site.arm(remount(site));
+    site.arm(remount(site));
     var processes = site.node().breakDisk();
     return () -> {
       site.node().powerOff(processes);
-      site.node().start();
-      deadman.disarm();
+      site.restart();
     };
   }
 
@@ -166,19 +162,18 @@ final class DiskFaults {
     var tracer = site.node().beside("tracer.pid");
     // Ending the tracer releases the daemon, which usually has ended by then.
     var end = List.of("sh", "-c", "kill \"$(cat \"$0\")\"; rm \"$0\"", tracer.toString());
-    var deadman = site.arm(List.of(end, site.startCommand()));
+    site.arm(List.of(end, site.startCommand()));
     Tracer.attach(site.node(), "fsync,fdatasync", error, tracer, site.deadman());
     return () -> {
       SystemCommand.succeeds(end.toArray(String[]::new));
-      site.node().start();
-      deadman.disarm();
+      site.restart();
     };
   }
 
   private static Injection cutPower(Site site) throws IOException {
-    var deadman = site.arm(remount(site));
+    site.arm(remount(site));
     site.node().cutPower();
-    return ProcessFaults.restart(site, deadman);
+    return site::restart;
   }
 
   /// A file system that was shut down writes nothing more, so its image can be mounted a second

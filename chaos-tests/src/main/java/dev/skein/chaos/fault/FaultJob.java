@@ -16,7 +16,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -70,7 +69,7 @@ public final class FaultJob {
   static Injection send(Fault fault, Site site) throws IOException {
     var cluster = site.cluster();
     var name = "%sfault-%d".formatted(cluster.prefix(), COUNT.incrementAndGet());
-    cluster.ask(client -> client.post("/services/create", spec(name, fault, site)));
+    cluster.create(spec(name, fault, site));
     var job = new FaultJob(cluster, site.member(), name, site.lasts());
     try {
       job.await("has begun", START_WITHIN, false);
@@ -163,7 +162,7 @@ public final class FaultJob {
 
   private List<JsonElement> tasks() throws IOException {
 
-    var query = Query.of("/tasks").filters(Map.of("service", List.of(name))).toString();
+    var query = Query.of("/tasks").filter("service", name);
     return ApiException.unlessMissing(() -> cluster.list(query).asList()).orElse(List.of());
   }
 
@@ -194,11 +193,11 @@ public final class FaultJob {
       var state = Json.text(task, "Status.State");
       if (state.equals("failed") || state.equals("rejected")) {
         var code = Json.number(task, "Status.ContainerStatus.ExitCode", 0);
-        var words = lastWords().or(() -> Optional.of(Json.text(task, "Status.Err")));
+        var words = lastWords().orElse(Json.text(task, "Status.Err"));
         if (code == NOT_NOW_CODE) {
-          throw new NotNowException(words.get());
+          throw new NotNowException(words);
         }
-        throw new IOException("%s: %s".formatted(node.name(), words.get()));
+        throw new IOException("%s: %s".formatted(node.name(), words));
       }
     }
   }

@@ -2,6 +2,7 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Member;
+import dev.skein.chaos.workload.Manager.Question;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
@@ -99,8 +100,7 @@ final class MemberFaults {
   }
 
   /// Repeats a request until a manager accepts it.
-  private static void insist(Cluster cluster, String goal, Cluster.Question<?> request)
-      throws IOException {
+  private static void insist(Cluster cluster, String goal, Question<?> request) throws IOException {
     cluster.await(goal, PATIENCE, () -> cluster.ask(request) != null);
   }
 }

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
@@ -63,7 +62,7 @@ final class MeshFault {
 
   /// Calls the service through the node; returns whether the task saw the caller's address.
   private static boolean call(Site site) throws IOException {
-    var outside = new Namespace(site.cluster().network().orElseThrow());
+    var outside = site.cluster().outside();
     try (var socket =
         outside.call(() -> new Socket(site.member().address(), site.number("port")))) {
       socket.setSoTimeout((int) SOON.toMillis());

@@ -200,24 +200,20 @@ final class NetworkFaults {
             List.of(
                 ip(hub, "link delete " + tap),
                 ip(hub, "link set " + link + " master " + Isolation.BRIDGE + " arp on")));
-    DelayLine line = null;
+    var delay = Duration.ofMillis(site.number("ms"));
+    var jitter = Duration.ofMillis(Math.min(site.number("jitter"), site.number("ms")));
+    var line = DelayLine.open(network, link, tap, delay, jitter, site.random());
     try {
-      var delay = Duration.ofMillis(site.number("ms"));
-      var jitter = Duration.ofMillis(Math.min(site.number("jitter"), site.number("ms")));
-      line = DelayLine.open(network, link, tap, delay, jitter, site.random());
       // Without ARP: otherwise the link answers for the bridge's address, bypassing the line.
       SystemCommand.run(ip(hub, "link set " + link + " nomaster arp off"));
       SystemCommand.run(ip(hub, "link set " + tap + " master " + Isolation.BRIDGE + " up"));
     } catch (IOException | RuntimeException | Error e) {
-      if (line != null) {
-        line.close();
-      }
+      line.close();
       throw e;
     }
-    var opened = line;
     return () -> {
       try {
-        opened.close();
+        line.close();
       } finally {
         deadman.fire();
       }

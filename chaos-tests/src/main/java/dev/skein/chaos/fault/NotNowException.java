@@ -4,16 +4,14 @@ import java.io.IOException;
 
 /// A fault found nothing to act on, and did nothing. Count it neither as injected nor as survived.
 public final class NotNowException extends IOException {
-  private final String why;
 
   /// Creates the exception with the reason.
   public NotNowException(String why) {
     super(why);
-    this.why = why;
   }
 
   /// The reason: what is missing.
   public String why() {
-    return why;
+    return String.valueOf(getMessage());
   }
 }

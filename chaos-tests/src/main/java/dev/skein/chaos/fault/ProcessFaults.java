@@ -54,23 +54,15 @@ final class ProcessFaults {
   }
 
   private static Injection kill(Site site) throws IOException {
-    var deadman = site.arm(List.of(site.startCommand()));
+    site.arm(List.of(site.startCommand()));
     site.machine().kill();
-    return restart(site, deadman);
+    return site::restart;
   }
 
   private static Injection crash(Site site) throws IOException {
-    var deadman = site.arm(List.of(site.startCommand()));
+    site.arm(List.of(site.startCommand()));
     site.machine().crash();
-    return restart(site, deadman);
-  }
-
-  /// An injection whose end restarts the node's daemon and waits for it.
-  static Injection restart(Site site, Deadman deadman) {
-    return () -> {
-      site.machine().start();
-      deadman.disarm();
-    };
+    return site::restart;
   }
 
   private static Injection pause(Site site) throws IOException {

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.random.RandomGenerator;
@@ -114,6 +115,12 @@ public record Site(
                 deadman, undo, Map.of(), cluster.directory().resolve("chaos.log"), inForce, file);
     armed.set(made);
     return made;
+  }
+
+  /// Starts the node's daemon unless it runs, and then disarms the dead-man process.
+  void restart() throws IOException {
+    machine().start();
+    Objects.requireNonNull(armed.get()).disarm();
   }
 
   /// Undoes a partial injection.

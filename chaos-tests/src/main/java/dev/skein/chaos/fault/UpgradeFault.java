@@ -29,7 +29,7 @@ final class UpgradeFault {
   private static Injection replace(Site site) throws IOException {
     var process = site.node().beside("daemon.pid").toString();
     var kill = List.of("sh", "-c", KILL, process, site.node().data().toString());
-    var deadman = site.arm(List.of(kill, site.startCommand()));
+    site.arm(List.of(kill, site.startCommand()));
     var former = Path.of(site.lab().launcher());
     site.node().kill();
     site.lab().useLauncher(site.node(), Path.of(site.text("to")));
@@ -42,8 +42,7 @@ final class UpgradeFault {
     return () -> {
       site.node().kill();
       site.lab().useLauncher(site.node(), former);
-      site.node().start();
-      deadman.disarm();
+      site.restart();
     };
   }
 }

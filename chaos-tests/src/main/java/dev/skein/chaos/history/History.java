@@ -38,33 +38,25 @@ public final class History implements AutoCloseable {
 
   /// Adds a finished operation.
   public synchronized void add(Operation operation) {
-    requireRoom(operations);
-    operations.add(operation);
-    write(HistoryLine.of(operation));
+    append(operations, operation, HistoryLine.of(operation));
   }
 
   /// Adds a watcher's notice.
   public synchronized void add(WatchEvent notice) {
-    requireRoom(notices);
-    notices.add(notice);
-    write(HistoryLine.of(notice));
+    append(notices, notice, HistoryLine.of(notice));
   }
 
   /// Adds a manager's own copy of the state.
   public synchronized void add(StateCopy copy) {
-    requireRoom(copies);
-    copies.add(copy);
-    write(HistoryLine.of(copy));
+    append(copies, copy, HistoryLine.of(copy));
   }
 
-  private static void requireRoom(List<?> records) {
+  private <T> void append(List<T> records, T record, String line) {
     if (records.size() >= RECORDS_MAX) {
       throw new IllegalStateException(
           "the history has its limit of " + RECORDS_MAX + " records: make shorter runs");
     }
-  }
-
-  private void write(String line) {
+    records.add(record);
     if (file != null) {
       try {
         file.write(line);

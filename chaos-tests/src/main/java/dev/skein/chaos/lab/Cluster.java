@@ -4,10 +4,11 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.workload.Manager;
-import dev.skein.cli.client.EngineClient;
+import dev.skein.chaos.workload.Manager.Question;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,6 +69,11 @@ public interface Cluster {
     return Optional.empty();
   }
 
+  /// The network namespace from which clients reach all nodes.
+  default Namespace outside() {
+    return network().map(Namespace::new).orElse(Namespace.HOST);
+  }
+
   /// A command line that asks the cluster through another node.
   ///
   /// @param except the node not to ask
@@ -76,26 +82,11 @@ public interface Cluster {
   /// Tells of an action. The gate logs these notes; an experiment has its own timeline.
   default void note(String what) {}
 
-  /// A request to a daemon.
-  @FunctionalInterface
-  interface Question<T> {
-    /// Sends the request.
-    T ask(EngineClient client) throws IOException;
-  }
-
   /// Asks the managers in turn until one answers.
   ///
   /// @throws IOException the last manager's error, if none answers
   default <T> T ask(Question<T> question) throws IOException {
-    IOException last = new IOException("no manager runs");
-    for (var entry : entries()) {
-      try (var client = entry.client(ANSWER_SECONDS)) {
-        return question.ask(client);
-      } catch (IOException e) {
-        last = e;
-      }
-    }
-    throw last;
+    return Manager.askInTurn(entries(), ANSWER_SECONDS, question);
   }
 
   /// A list from the API, by any manager that answers.

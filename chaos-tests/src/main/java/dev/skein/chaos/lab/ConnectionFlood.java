@@ -1,6 +1,7 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
@@ -9,9 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
@@ -36,25 +35,17 @@ public final class ConnectionFlood implements AutoCloseable {
   private final AtomicInteger refused = new AtomicInteger();
   private volatile boolean stopped;
 
-  private ConnectionFlood(
-      Optional<Path> network, InetSocketAddress address, int clients, Duration atMost) {
+  /// Starts to connect.
+  ///
+  /// @param network the clients' network namespace
+  /// @param clients number of connections to hold
+  /// @param atMost time after which the connections end by themselves
+  public ConnectionFlood(
+      Namespace network, InetSocketAddress address, int clients, Duration atMost) {
     this.address = address;
     this.clients = clients;
     endNanos = System.nanoTime() + atMost.toNanos();
-    // Only a platform thread can enter a network namespace.
-    thread = Thread.ofPlatform().daemon().name("flood").unstarted(() -> run(network));
-  }
-
-  /// Starts to connect.
-  ///
-  /// @param network file of the clients' network namespace, if it is not this process's own
-  /// @param clients number of connections to hold
-  /// @param atMost time after which the connections end by themselves
-  public static ConnectionFlood start(
-      Optional<Path> network, InetSocketAddress address, int clients, Duration atMost) {
-    var flood = new ConnectionFlood(network, address, clients, atMost);
-    flood.thread.start();
-    return flood;
+    thread = Thread.ofPlatform().daemon().name("flood").start(() -> run(network));
   }
 
   /// The number of open connections.
@@ -67,15 +58,12 @@ public final class ConnectionFlood implements AutoCloseable {
     return refused.get();
   }
 
-  private void run(Optional<Path> network) {
+  private void run(Namespace network) {
     try (var selector = Selector.open()) {
-      if (network.isPresent()) {
-        NetworkNamespace.enter(network.get());
-      }
       try {
         while (!stopped && System.nanoTime() - endNanos < 0) {
           var before = refused.get();
-          open(selector);
+          open(network, selector);
           dropEnded(selector);
           if (refused.get() != before || held.get() >= clients) {
             LockSupport.parkNanos(PAUSE_NANOS);
@@ -92,11 +80,11 @@ public final class ConnectionFlood implements AutoCloseable {
     }
   }
 
-  private void open(Selector selector) throws IOException {
+  private void open(Namespace network, Selector selector) throws IOException {
     for (var i = 0; i < OPENED_AT_ONCE && held.get() < clients && !stopped; i++) {
       SocketChannel channel;
       try {
-        channel = SocketChannel.open();
+        channel = network.call(SocketChannel::open);
       } catch (IOException e) {
         // This process can open no more files: the flood is at its maximum.
         refused.incrementAndGet();

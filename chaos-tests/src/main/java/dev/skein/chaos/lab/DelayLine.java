@@ -33,19 +33,21 @@ public final class DelayLine implements AutoCloseable {
   private final List<Thread> threads;
   private volatile boolean closed;
 
-  private DelayLine(
-      FramePort link, FramePort tap, Duration delay, Duration jitter, RandomGenerator random) {
-    this.link = link;
-    this.tap = tap;
-    var toTap = held(delay, jitter, random);
-    var toLink = held(delay, jitter, random);
-    this.threads =
+  /// Opens the ports in the calling thread's network namespace.
+  private DelayLine(String linkName, String tapName, HeldFrames toTap, HeldFrames toLink)
+      throws IOException {
+    link = FramePort.link(linkName);
+    try {
+      tap = FramePort.tap(tapName);
+    } catch (IOException | RuntimeException | Error e) {
+      link.close();
+      throw e;
+    }
+    var daemon = Thread.ofPlatform().daemon();
+    threads =
         List.of(
-            Thread.ofPlatform().name("delay-out").daemon().unstarted(() -> carry(link, tap, toTap)),
-            Thread.ofPlatform()
-                .name("delay-in")
-                .daemon()
-                .unstarted(() -> carry(tap, link, toLink)));
+            daemon.name("delay-out").unstarted(() -> carry(link, tap, toTap)),
+            daemon.name("delay-in").unstarted(() -> carry(tap, link, toLink)));
   }
 
   private static HeldFrames held(Duration delay, Duration jitter, RandomGenerator random) {
@@ -75,25 +77,15 @@ public final class DelayLine implements AutoCloseable {
       Duration jitter,
       RandomGenerator random)
       throws IOException {
+    var toTap = held(delay, jitter, random);
+    var toLink = held(delay, jitter, random);
     try {
-      var line = new Namespace(namespace).call(() -> openHere(link, tap, delay, jitter, random));
+      var line = new Namespace(namespace).call(() -> new DelayLine(link, tap, toTap, toLink));
       line.threads.forEach(Thread::start);
       return line;
     } catch (IOException | RuntimeException e) {
       throw new IOException(
           "packets of %s can't be delayed: %s".formatted(link, e.getMessage()), e);
-    }
-  }
-
-  private static DelayLine openHere(
-      String link, String tap, Duration delay, Duration jitter, RandomGenerator random)
-      throws IOException {
-    var there = FramePort.link(link);
-    try {
-      return new DelayLine(there, FramePort.tap(tap), delay, jitter, random);
-    } catch (IOException | RuntimeException | Error e) {
-      there.close();
-      throw e;
     }
   }
 

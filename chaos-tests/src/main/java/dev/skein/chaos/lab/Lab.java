@@ -1,7 +1,7 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.chaos.workload.Manager;
-import dev.skein.cli.client.Endpoint;
+import dev.skein.chaos.workload.Manager.Question;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.format.Json;
@@ -112,22 +112,15 @@ public class Lab implements Cluster {
     return managers().stream().filter(manager -> manager != leader).toList();
   }
 
-  /// Asks the managers in turn until one answers.
-  ///
-  /// @throws IOException the last manager's error, if none answers
   @Override
   public <T> T ask(Question<T> question) throws IOException {
-    IOException last = new IOException("no manager runs");
+    var running = new ArrayList<Manager>();
     for (var manager : managers()) {
       if (manager.isRunning()) {
-        try (var client = manager.client(ANSWER_SECONDS)) {
-          return question.ask(client);
-        } catch (IOException e) {
-          last = e;
-        }
+        running.add(manager.entry());
       }
     }
-    throw last;
+    return Manager.askInTurn(running, ANSWER_SECONDS, question);
   }
 
   /// Starts a node with another build's script from now on.
@@ -158,9 +151,7 @@ public class Lab implements Cluster {
 
   @Override
   public List<Manager> entries() {
-    return managers().stream()
-        .map(node -> new Manager(node.name(), new Endpoint.Unix(node.socket().toString())))
-        .toList();
+    return managers().stream().map(LabNode::entry).toList();
   }
 
   @Override

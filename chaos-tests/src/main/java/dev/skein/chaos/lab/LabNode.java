@@ -1,5 +1,6 @@
 package dev.skein.chaos.lab;
 
+import dev.skein.chaos.workload.Manager;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
@@ -74,7 +75,11 @@ public final class LabNode implements Machine {
   ///
   /// @param seconds time limit for an answer
   public EngineClient client(int seconds) {
-    return new EngineClient(new Endpoint.Unix(node.socket().toString()), null, seconds);
+    return entry().client(seconds);
+  }
+
+  Manager entry() {
+    return new Manager(name(), new Endpoint.Unix(socket().toString()));
   }
 
   @Override

@@ -6,7 +6,6 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,7 +40,6 @@ public final class MeshProbe implements AutoCloseable {
   private final LongSupplier nanoTime;
   private final ArrayDeque<Call> calls = new ArrayDeque<>();
   private final Map<Thread, Long> underWay = new ConcurrentHashMap<>();
-  private final List<Thread> threads = new ArrayList<>();
   private volatile boolean stopped;
 
   /// One call.
@@ -75,21 +73,20 @@ public final class MeshProbe implements AutoCloseable {
     for (var node : cluster.nodes()) {
       var name = "mesh-%s-%d-%s".formatted(keep ? "keeper" : "probe", port, node.name());
       var caller = callers.apply(node.address());
-      threads.add(Thread.ofPlatform().daemon().name(name).start(() -> run(node, caller, keep)));
+      Thread.ofPlatform().daemon().name(name).start(() -> run(node, caller, keep));
     }
     return this;
   }
 
   private void run(Member node, Caller caller, boolean keep) {
     try {
-      var network = cluster.network();
-      if (network.isPresent()) {
-        NetworkNamespace.enter(network.get());
-      }
+      cluster.outside().call(() -> callUntilStopped(node, caller, keep));
     } catch (IOException e) {
       cluster.note("the mesh can't be probed: " + e.getMessage());
-      return;
     }
+  }
+
+  private MeshProbe callUntilStopped(Member node, Caller caller, boolean keep) {
     while (!stopped) {
       if (runs(node)) {
         var begin = nanoTime.getAsLong();
@@ -103,6 +100,7 @@ public final class MeshProbe implements AutoCloseable {
       LockSupport.parkNanos(pause.toNanos());
     }
     caller.disconnect();
+    return this;
   }
 
   /// A client of one node.
@@ -165,6 +163,5 @@ public final class MeshProbe implements AutoCloseable {
   @Override
   public void close() {
     stopped = true;
-    threads.forEach(LockSupport::unpark);
   }
 }

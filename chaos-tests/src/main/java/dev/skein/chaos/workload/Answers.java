@@ -44,16 +44,12 @@ final class Answers {
   static boolean isNoService(IOException failure) {
     return failure instanceof ApiException e
         && e.status() == 404
-        && words(e).startsWith("service ");
+        && String.valueOf(e.getMessage()).startsWith("service ");
   }
 
   /// Whether the error says that the version is too old.
   static boolean isOutOfSequence(IOException failure) {
     return failure instanceof ApiException e && e.isOutOfSequence();
-  }
-
-  private static String words(ApiException answer) {
-    return String.valueOf(answer.getMessage());
   }
 
   /// Whether to avoid the manager for a while.

@@ -24,18 +24,8 @@ import java.util.function.LongSupplier;
 
 /// All checks of a workload's run. Run them after the clients have stopped, all faults have ended
 /// and all managers are up: they also read the managers' final states.
-public final class Audit {
+public record Audit(List<Manager> managers, WorkloadSettings settings, LongSupplier nanoTime) {
   private static final long LOOK_NANOS = Duration.ofMillis(100).toNanos();
-
-  private final List<Manager> managers;
-  private final WorkloadSettings settings;
-  private final LongSupplier nanoTime;
-
-  public Audit(List<Manager> managers, WorkloadSettings settings, LongSupplier nanoTime) {
-    this.managers = List.copyOf(managers);
-    this.settings = settings;
-    this.nanoTime = nanoTime;
-  }
 
   /// Checks a run. Checks whose data could not be read in time are undecided.
   ///

@@ -11,7 +11,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -137,7 +136,7 @@ final class ClosedLoop {
   }
 
   private @Nullable Seen read(String key) {
-    var call = new Call(Kind.READ, key, null, 0);
+    var call = new Call(Kind.READ, key, 0);
     try {
       var found = clients[turn].read(key);
       seen.put(key, found);
@@ -157,12 +156,11 @@ final class ClosedLoop {
 
   private void create(String key) {
     var content = content(0);
-    change(
-        new Call(Kind.CREATE, key, content, 0), content, () -> clients[turn].create(key, content));
+    change(new Call(Kind.CREATE, key, 0), content, () -> clients[turn].create(key, content));
   }
 
   private void remove(String key) {
-    change(new Call(Kind.REMOVE, key, null, 0), null, () -> clients[turn].remove(key));
+    change(new Call(Kind.REMOVE, key, 0), null, () -> clients[turn].remove(key));
   }
 
   private void swap(Kind kind, String key, @Nullable Seen from) {
@@ -172,7 +170,7 @@ final class ClosedLoop {
     var content =
         content(kind == Kind.SCALE ? random.nextInt(REPLICAS_MAX + 1) : from.content().replicas());
     change(
-        new Call(kind, key, content, from.content().stamp()),
+        new Call(kind, key, from.content().stamp()),
         content,
         () -> clients[turn].update(key, from.version(), content));
   }
@@ -180,8 +178,8 @@ final class ClosedLoop {
   /// An operation of several requests: reads the object and replaces any content. Only the last
   /// request can have an effect.
   private void write(String key) {
-    var call = new Call(Kind.WRITE, key, content(0), 0);
-    var content = call.content;
+    var content = content(0);
+    var call = new Call(Kind.WRITE, key, 0);
     for (var attempt = 1; ; attempt++) {
       Seen found;
       try {
@@ -193,7 +191,7 @@ final class ClosedLoop {
         return;
       }
       try {
-        var index = clients[turn].update(key, found.version(), Objects.requireNonNull(content));
+        var index = clients[turn].update(key, found.version(), content);
         seen.put(key, new Seen(content, index, index));
         call.end(Outcome.DONE, content, index, "");
         return;
@@ -257,14 +255,12 @@ final class ClosedLoop {
   private final class Call {
     private final Kind kind;
     private final String key;
-    private final @Nullable Content content;
     private final long expected;
     private final long invoked = nanoTime.getAsLong();
 
-    Call(Kind kind, String key, @Nullable Content content, long expected) {
+    Call(Kind kind, String key, long expected) {
       this.kind = kind;
       this.key = key;
-      this.content = content;
       this.expected = expected;
     }
 

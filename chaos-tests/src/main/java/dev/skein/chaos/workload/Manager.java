@@ -3,6 +3,8 @@ package dev.skein.chaos.workload;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
+import java.io.IOException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// A manager's name and API endpoint. The manager may be down or hang.
@@ -20,5 +22,28 @@ public record Manager(String name, Endpoint endpoint, @Nullable TlsFiles tls) {
   /// @param answerSeconds time limit for an answer
   public EngineClient client(int answerSeconds) {
     return new EngineClient(endpoint, tls, answerSeconds);
+  }
+
+  /// A request to a daemon.
+  @FunctionalInterface
+  public interface Question<T> {
+    /// Sends the request.
+    T ask(EngineClient client) throws IOException;
+  }
+
+  /// Asks managers in turn until one answers.
+  ///
+  /// @throws IOException the last manager's error, if none answers
+  public static <T> T askInTurn(List<Manager> managers, int answerSeconds, Question<T> question)
+      throws IOException {
+    var last = new IOException("no manager runs");
+    for (var manager : managers) {
+      try (var client = manager.client(answerSeconds)) {
+        return question.ask(client);
+      } catch (IOException e) {
+        last = e;
+      }
+    }
+    throw last;
   }
 }

@@ -28,7 +28,7 @@ record ObjectClient(EngineClient client) implements Closeable {
 
   /// Reads the object.
   Seen read(String key) throws IOException {
-    var service = client.object(Query.of("/services", key).toString());
+    var service = client.object("/services", key);
     var content = content(service);
     if (content == null) {
       throw new IOException("service " + key + " is not this workload's: it has no stamp");

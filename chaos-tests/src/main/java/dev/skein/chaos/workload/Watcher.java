@@ -11,8 +11,6 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -92,7 +90,7 @@ final class Watcher {
 
   /// Starts from the current state.
   private void begin(EngineClient opened) throws IOException {
-    opened.list(Query.of("/services").filters(Map.of("name", List.of("none"))).toString());
+    opened.list(Query.of("/services").filter("name", "none"));
     var index = opened.index();
     toldAtPosition.clear();
     position = index;
@@ -102,10 +100,8 @@ final class Watcher {
   private void follow(EngineClient opened) throws IOException, Json.SyntaxException {
     // Some events of the last index may be missing: request them again and skip the known ones.
     var after = toldAtPosition.isEmpty() ? position : position - 1;
-    var query =
-        Query.of("/events").with("afterIndex", after).filters(Map.of("type", List.of("service")));
-    try (var reader =
-        new InputStreamReader(opened.stream(query.toString()).body(), StandardCharsets.UTF_8)) {
+    var query = Query.of("/events").with("afterIndex", after).filter("type", "service");
+    try (var reader = new InputStreamReader(opened.stream(query).body(), StandardCharsets.UTF_8)) {
       var events = new Json.Sequence(reader);
       for (var event = events.next(); event != null; event = events.next()) {
         take(event);

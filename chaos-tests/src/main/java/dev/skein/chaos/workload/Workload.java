@@ -3,10 +3,13 @@ package dev.skein.chaos.workload;
 import dev.skein.chaos.history.History;
 import dev.skein.chaos.history.Operation;
 import dev.skein.chaos.history.Outcome;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
@@ -22,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 public final class Workload implements AutoCloseable {
   private static final long LOOK_NANOS = Duration.ofMillis(10).toNanos();
 
+  /// A digest covers the whole state: more samples would add load.
+  private static final long SAMPLE_NANOS = Duration.ofMillis(500).toNanos();
+
   private final WorkloadSettings settings;
   private final List<Manager> managers;
   private final History history;
@@ -30,13 +36,13 @@ public final class Workload implements AutoCloseable {
   private final List<Watcher> watchers = new ArrayList<>();
   private final List<Thread> loopThreads = new ArrayList<>();
   private final List<Thread> watcherThreads = new ArrayList<>();
-  private final StateSampler sampler;
   private final Thread samplerThread;
   private final AtomicLong acknowledged = new AtomicLong();
   private final AtomicLong changes = new AtomicLong();
   private final AtomicLong lastChangeNanos;
   private final AtomicLong longestGapNanos = new AtomicLong();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+  private volatile boolean closed;
 
   private Workload(
       WorkloadSettings settings, List<Manager> managers, History history, LongSupplier nanoTime) {
@@ -44,9 +50,8 @@ public final class Workload implements AutoCloseable {
     this.managers = List.copyOf(managers);
     this.history = history;
     this.nanoTime = nanoTime;
-    this.sampler = new StateSampler(managers, settings.answerSeconds(), nanoTime, history::add);
-    this.samplerThread = thread("sampler", sampler::run);
     this.lastChangeNanos = new AtomicLong(nanoTime.getAsLong());
+    this.samplerThread = thread("sampler", this::sample);
   }
 
   /// Starts the workload. No existing service's name may have the settings' prefix.
@@ -92,6 +97,30 @@ public final class Workload implements AutoCloseable {
         .name(name)
         .uncaughtExceptionHandler((_, bug) -> failure.compareAndSet(null, bug))
         .start(work);
+  }
+
+  /// Samples all managers' own copies of the state at the same moments. Some managers are then
+  /// usually at the same index, which shows a difference near its cause, even if later changes
+  /// hide it.
+  private void sample() {
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      while (!closed) {
+        var asked =
+            managers.stream()
+                .map(manager -> CompletableFuture.runAsync(() -> sample(manager), threads))
+                .toList();
+        asked.forEach(CompletableFuture::join);
+        LockSupport.parkNanos(SAMPLE_NANOS);
+      }
+    }
+  }
+
+  private void sample(Manager manager) {
+    try {
+      history.add(new Observer(manager, settings.answerSeconds(), nanoTime).copy());
+    } catch (IOException e) {
+      // The manager may be down or hang.
+    }
   }
 
   private void ended(Operation operation) {
@@ -182,7 +211,7 @@ public final class Workload implements AutoCloseable {
   /// Stops everything. An interruption only ends the wait.
   @Override
   public void close() {
-    sampler.stop();
+    closed = true;
     try {
       for (var i = 0; i < watchers.size(); i++) {
         do {

@@ -2,6 +2,7 @@ package dev.skein.chaos.lab;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
@@ -15,7 +16,6 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ConnectionFloodTest {
@@ -36,8 +36,8 @@ class ConnectionFloodTest {
           new EndpointTable(
               List.of(new PublishedPort("web", port, Protocol.PROTOCOL_TCP, List.of(endpoint)))));
       try (var flood =
-          ConnectionFlood.start(
-              Optional.empty(), new InetSocketAddress(NODE, port), 1_000, Duration.ofMinutes(1))) {
+          new ConnectionFlood(
+              Namespace.HOST, new InetSocketAddress(NODE, port), 1_000, Duration.ofMinutes(1))) {
         Await.until("some are refused", SOON, () -> assertThat(flood.refused()).isGreaterThan(10));
         Await.until("the port is full", SOON, () -> assertThat(open(mesh)).isEqualTo(88));
       }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.net.Namespace;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import java.io.IOException;
@@ -18,8 +19,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.Callable;
-import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -71,15 +70,8 @@ class DelayLineTest {
   }
 
   /// Runs a call in a network namespace.
-  private static <T> T in(String namespace, Callable<T> what) throws Exception {
-    var task =
-        new FutureTask<>(
-            () -> {
-              NetworkNamespace.enter(file(namespace));
-              return what.call();
-            });
-    Thread.ofPlatform().start(task);
-    return task.get();
+  private static <T> T in(String namespace, Namespace.Action<T> what) throws IOException {
+    return new Namespace(file(namespace)).call(what);
   }
 
   private static DelayLine inserted(Duration delay, Duration jitter) throws IOException {

@@ -8,18 +8,16 @@ import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.chaos.lab.NetworkNamespace;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.ApiException;
 import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.Socket;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.BeforeAll;
 
 /// A story about faults in a lab of real daemons, three managers and a worker, with its helper
@@ -58,25 +56,17 @@ public abstract class LabStory {
 
   /// The time to connect to a node from the network that reaches all nodes; the shortest of several
   /// attempts.
-  static Duration connecting(LabNode node) throws Exception {
-    var task =
-        new FutureTask<>(
-            () -> {
-              NetworkNamespace.enter(lab.network().orElseThrow());
-              var shortest = SOON;
-              for (var i = 0; i < 5; i++) {
-                var begin = System.nanoTime();
-                try (var socket = new Socket()) {
-                  socket.connect(
-                      new InetSocketAddress(node.address(), RPC_PORT), (int) SOON.toMillis());
-                }
-                var taken = Duration.ofNanos(System.nanoTime() - begin);
-                shortest = taken.compareTo(shortest) < 0 ? taken : shortest;
-              }
-              return shortest;
-            });
-    Thread.ofPlatform().start(task);
-    return task.get();
+  static Duration connecting(LabNode node) throws IOException {
+    var shortest = SOON;
+    for (var i = 0; i < 5; i++) {
+      try (var socket = lab.outside().call(SocketChannel::open).socket()) {
+        var begin = System.nanoTime();
+        socket.connect(new InetSocketAddress(node.address(), RPC_PORT), (int) SOON.toMillis());
+        var taken = Duration.ofNanos(System.nanoTime() - begin);
+        shortest = taken.compareTo(shortest) < 0 ? taken : shortest;
+      }
+    }
+    return shortest;
   }
 
   static void awaitNear(LabNode node) throws Exception {

@@ -1,7 +1,6 @@
 package dev.skein.chaos.command;
 
 import com.google.gson.JsonElement;
-import dev.skein.chaos.experiment.ExperimentServices;
 import dev.skein.chaos.fault.ActiveFault;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.FaultJob;
@@ -132,7 +131,7 @@ public final class ChaosCommands implements CommandProvider {
   /// Services that experiments created in a named cluster, from any machine.
   private static List<JsonElement> made(CommandContext context, Cluster cluster)
       throws IOException {
-    return Labs.isNamed(context) ? ExperimentServices.find(cluster, "") : List.of();
+    return Labs.isNamed(context) ? cluster.experimentServices("") : List.of();
   }
 
   /// Describes the faults that jobs inject, and prints the number of other services.
@@ -189,7 +188,9 @@ public final class ChaosCommands implements CommandProvider {
                 }
               }
               var made = made(context, cluster);
-              ExperimentServices.remove(cluster, made);
+              for (var service : made) {
+                cluster.remove(Json.text(service, "ID"));
+              }
               if (!made.isEmpty()) {
                 context.println("removed %d services of experiments".formatted(made.size()));
               }

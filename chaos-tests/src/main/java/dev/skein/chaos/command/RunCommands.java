@@ -4,7 +4,6 @@ import dev.skein.chaos.experiment.Experiment;
 import dev.skein.chaos.experiment.ExperimentReader;
 import dev.skein.chaos.experiment.ExperimentReader.Bad;
 import dev.skein.chaos.experiment.ExperimentReader.Good;
-import dev.skein.chaos.experiment.ExperimentServices;
 import dev.skein.chaos.experiment.Plan;
 import dev.skein.chaos.experiment.ReportPage;
 import dev.skein.chaos.experiment.Run;
@@ -165,7 +164,7 @@ final class RunCommands {
 
   /// Fails if a named cluster has services of another run, which this run must not remove.
   private static void requireAlone(CommandContext context, Cluster cluster) throws IOException {
-    if (Labs.isNamed(context) && !ExperimentServices.find(cluster, "").isEmpty()) {
+    if (Labs.isNamed(context) && !cluster.experimentServices("").isEmpty()) {
       throw new FailureException(
           "another experiment runs in this cluster, or was cut off; see: skein chaos status, and"
               + " skein chaos stop --all, with the same --host");

@@ -1,5 +1,7 @@
 package dev.skein.chaos.experiment;
 
+import static dev.skein.chaos.experiment.YamlField.words;
+
 import dev.skein.chaos.experiment.Experiment.Abort;
 import dev.skein.chaos.experiment.Experiment.Guard;
 import dev.skein.chaos.experiment.Experiment.Hypothesis;
@@ -17,7 +19,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -140,14 +141,6 @@ public final class ExperimentReader {
             mode.orElse(Mode.EDGE),
             p99.orElse(P99_DEFAULT),
             port.orElse(0L).intValue()));
-  }
-
-  private static <T> Map<String, T> words(T[] values, Function<T, String> word) {
-    var words = new LinkedHashMap<String, T>();
-    for (var value : values) {
-      words.put(word.apply(value), value);
-    }
-    return words;
   }
 
   private Optional<Step> step(YamlField field, Guard guard) {

@@ -6,6 +6,7 @@ import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.ProcessService;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -13,7 +14,6 @@ import java.util.function.LongSupplier;
 
 /// The load on a cluster during an experiment: clients whose operations are recorded, and services
 /// with tasks.
-@SuppressWarnings("try") // Closing waits, and may be interrupted.
 record Load(WorkloadSettings settings, History history, Workload workload)
     implements AutoCloseable {
 
@@ -50,7 +50,9 @@ record Load(WorkloadSettings settings, History history, Workload workload)
 
   /// Removes all services of experiments that have this cluster's prefix.
   static void removeAll(Cluster cluster) throws IOException {
-    ExperimentServices.remove(cluster, ExperimentServices.find(cluster, cluster.prefix()));
+    for (var service : cluster.experimentServices(cluster.prefix())) {
+      cluster.remove(Json.text(service, "ID"));
+    }
   }
 
   /// Latencies of the acknowledged writes since a time, in nanoseconds, ascending.
@@ -64,7 +66,7 @@ record Load(WorkloadSettings settings, History history, Workload workload)
   }
 
   @Override
-  public void close() throws InterruptedException {
+  public void close() {
     workload.close();
   }
 }

@@ -348,14 +348,9 @@ public final class Run {
   }
 
   private void picture(Journal journal, RunMonitor watching) {
-    if (screen.draws()) {
-      screen.draw(
-          LiveTimeline.of(
-              journal.nowMillis(),
-              injectors.stream().map(Injector::bar).toList(),
-              watching.leader().orElse("?"),
-              watching.missing(),
-              screen.columns()));
-    }
+    var bars = injectors.stream().map(Injector::bar).toList();
+    var leader = watching.leader().orElse("?");
+    screen.draw(
+        columns -> LiveTimeline.of(journal.nowMillis(), bars, leader, watching.missing(), columns));
   }
 }

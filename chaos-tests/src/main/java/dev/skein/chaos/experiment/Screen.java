@@ -2,6 +2,7 @@ package dev.skein.chaos.experiment;
 
 import java.io.PrintStream;
 import java.util.List;
+import java.util.function.IntFunction;
 
 /// Shows a run: permanent lines and, on a terminal, a picture below them that is redrawn
 /// continually. Thread-safe.
@@ -22,15 +23,6 @@ public final class Screen {
     this.columns = columns;
   }
 
-  /// Whether pictures are drawn.
-  boolean draws() {
-    return terminal;
-  }
-
-  int columns() {
-    return columns;
-  }
-
   /// Prints a permanent line.
   public synchronized void line(String text) {
     erase();
@@ -38,8 +30,12 @@ public final class Screen {
     out.flush();
   }
 
-  /// Draws the picture; only if [#draws].
-  synchronized void draw(List<String> picture) {
+  /// On a terminal, draws the picture that a function makes for its width.
+  synchronized void draw(IntFunction<List<String>> forColumns) {
+    if (!terminal) {
+      return;
+    }
+    var picture = forColumns.apply(columns);
     erase();
     for (var line : picture) {
       out.println(line.length() < columns ? line : line.substring(0, columns - 1));

@@ -185,9 +185,14 @@ public final class YamlField {
 
   /// A constant, by its name in lower case.
   public <T extends Enum<T>> Optional<T> choice(T[] constants) {
+    return choice(words(constants, each -> each.name().toLowerCase(Locale.ROOT)));
+  }
+
+  /// Values by their words, in the given order.
+  static <T> Map<String, T> words(T[] values, Function<T, String> word) {
     var words = new LinkedHashMap<String, T>();
-    Arrays.stream(constants).forEach(each -> words.put(each.name().toLowerCase(Locale.ROOT), each));
-    return choice(words);
+    Arrays.stream(values).forEach(value -> words.put(word.apply(value), value));
+    return words;
   }
 
   /// Reports missing fields.

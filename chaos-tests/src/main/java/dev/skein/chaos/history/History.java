@@ -1,34 +1,29 @@
 package dev.skein.chaos.history;
 
-import java.io.BufferedWriter;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// All operations, notices and state copies of one run, in the order in which they ended.
-/// Append-only and thread-safe. Can also be written to a file of JSON lines during the run, so that
+/// Append-only and thread-safe. Is also written to a file of JSON lines during the run, so that
 /// an aborted run can be checked.
 public final class History implements AutoCloseable {
   /// Maximum number of operations, and also of notices and of copies.
   public static final int RECORDS_MAX = 2_000_000;
 
-  private final @Nullable BufferedWriter file;
+  private final Writer file;
   // Guarded by this.
   private final List<Operation> operations = new ArrayList<>();
   private final List<WatchEvent> notices = new ArrayList<>();
   private final List<StateCopy> copies = new ArrayList<>();
 
-  private History(@Nullable BufferedWriter file) {
+  /// A history that is also written to `file`, and closes it.
+  public History(Writer file) {
     this.file = file;
-  }
-
-  /// A history in memory only.
-  public static History inMemory() {
-    return new History(null);
   }
 
   /// A history that is also written to a file, which is created or replaced.
@@ -57,13 +52,10 @@ public final class History implements AutoCloseable {
           "the history has its limit of " + RECORDS_MAX + " records: make shorter runs");
     }
     records.add(record);
-    if (file != null) {
-      try {
-        file.write(line);
-        file.newLine();
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
+    try {
+      file.write(line + "\n");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -85,8 +77,6 @@ public final class History implements AutoCloseable {
   /// Closes the file.
   @Override
   public synchronized void close() throws IOException {
-    if (file != null) {
-      file.close();
-    }
+    file.close();
   }
 }

@@ -115,19 +115,9 @@ public record HostCluster(
 
   @Override
   public Optional<? extends Member> findLeader() {
-    for (var entry : entries) {
-      try (var client = entry.client(LOOK_SECONDS)) {
-        for (var node : client.list("/nodes")) {
-          if (Json.flag(node, "ManagerStatus.Leader")) {
-            var id = Json.text(node, "ID");
-            return nodes.stream().filter(each -> each.id().equals(id)).findFirst();
-          }
-        }
-      } catch (IOException e) {
-        // Try the next one.
-      }
-    }
-    return Optional.empty();
+    return Manager.findLeader(entries, LOOK_SECONDS)
+        .map(leader -> Json.text(leader, "ID"))
+        .flatMap(id -> nodes.stream().filter(node -> node.id().equals(id)).findFirst());
   }
 
   @Override

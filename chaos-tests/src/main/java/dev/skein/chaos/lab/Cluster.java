@@ -5,6 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.workload.Manager;
 import dev.skein.chaos.workload.Manager.Question;
+import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
@@ -107,6 +108,13 @@ public interface Cluster {
   /// Removes a service, if it exists.
   default void remove(String service) throws IOException {
     ask(client -> client.deleteIfPresent("/services/" + service));
+  }
+
+  /// The services that experiments created whose names start with a prefix, as the API shows them.
+  default List<JsonElement> experimentServices(String prefix) throws IOException {
+    return list(Query.of("/services").filter("label", LABEL)).asList().stream()
+        .filter(service -> Json.text(service, "Spec.Name").startsWith(prefix))
+        .toList();
   }
 
   /// A service's `ServiceStatus`; empty if there is no such service.

@@ -85,20 +85,11 @@ public class Lab implements Cluster {
       order.remove(first);
       order.addFirst(first);
     }
-    for (var manager : order) {
-      try (var client = manager.client(LEADER_SECONDS)) {
-        for (var node : client.list("/nodes")) {
-          if (Json.flag(node, "ManagerStatus.Leader")) {
-            var leader = node(Json.text(node, "Description.Hostname"));
-            lastLeader = leader;
-            return Optional.of(leader);
-          }
-        }
-      } catch (IOException e) {
-        // Try the next one.
-      }
-    }
-    return Optional.empty();
+    var leader =
+        Manager.findLeader(order.stream().map(LabNode::entry).toList(), LEADER_SECONDS)
+            .map(found -> node(Json.text(found, "Description.Hostname")));
+    leader.ifPresent(found -> lastLeader = found);
+    return leader;
   }
 
   @Override

@@ -1,10 +1,13 @@
 package dev.skein.chaos.workload;
 
+import com.google.gson.JsonElement;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
+import dev.skein.cli.format.Json;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// A manager's name and API endpoint. The manager may be down or hang.
@@ -45,5 +48,21 @@ public record Manager(String name, Endpoint endpoint, @Nullable TlsFiles tls) {
       }
     }
     throw last;
+  }
+
+  /// The leader's node as the API shows it, from the first of the managers that knows a leader.
+  public static Optional<JsonElement> findLeader(List<Manager> managers, int answerSeconds) {
+    for (var manager : managers) {
+      try (var client = manager.client(answerSeconds)) {
+        for (var node : client.list("/nodes")) {
+          if (Json.flag(node, "ManagerStatus.Leader")) {
+            return Optional.of(node);
+          }
+        }
+      } catch (IOException e) {
+        // Try the next one.
+      }
+    }
+    return Optional.empty();
   }
 }

@@ -3,6 +3,7 @@ package dev.skein.chaos.history;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import java.io.IOException;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +17,7 @@ public final class HistoryReader {
   ///
   /// @throws IOException if a line is not a record; the message has its number
   public static History read(Path file) throws IOException {
-    var history = History.inMemory();
+    var history = new History(Writer.nullWriter());
     var text = Files.readString(file);
     var complete = text.substring(0, text.lastIndexOf('\n') + 1);
     var number = 0;

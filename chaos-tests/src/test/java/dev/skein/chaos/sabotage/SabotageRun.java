@@ -15,6 +15,7 @@ import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.file.FileTree;
 import java.io.IOException;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -158,7 +159,7 @@ public final class SabotageRun {
         SystemCommand.run("sync", "-f", node.data().toString());
       }
     }
-    try (var history = History.inMemory();
+    try (var history = new History(Writer.nullWriter());
         var workload = Workload.start(settings, managers, history, System::nanoTime);
         var monitor =
             TaskMonitor.start(

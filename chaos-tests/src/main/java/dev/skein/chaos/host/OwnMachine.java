@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
-import dev.skein.host.process.Awaiting;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.node.directory.DaemonProcess;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -18,16 +18,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
 
 /// The node on which this process runs as a task: its daemon, and all its tasks but this one.
 ///
 /// The daemon is found by its data directory, which is above the task's. How to start it is read
 /// from its process while it runs. Used by one thread.
+@RealTime
 public final class OwnMachine implements Machine {
 
   private static final String DIRECTORY = "chaos";
   private static final String START = "SKEIN_CHAOS_START";
-  private static final Duration START_WITHIN = Duration.ofSeconds(30);
+  private static final long START_LIMIT_NANOS = Duration.ofSeconds(30).toNanos();
+  private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(50).toNanos();
 
   private final String name;
   private final String task;
@@ -133,8 +136,12 @@ public final class OwnMachine implements Machine {
             .redirectErrorStream(true);
     starting.environment().putAll(startEnvironment());
     starting.start();
-    if (!Awaiting.until(START_WITHIN, this::isRunning)) {
-      throw new IOException("the daemon of %s does not start".formatted(name));
+    var limit = System.nanoTime() + START_LIMIT_NANOS;
+    while (!isRunning()) {
+      if (System.nanoTime() - limit > 0) {
+        throw new IOException("the daemon of %s does not start".formatted(name));
+      }
+      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
     }
   }
 

@@ -61,14 +61,7 @@ public final class ConnectionFlood implements AutoCloseable {
   private void run(Namespace network) {
     try (var selector = Selector.open()) {
       try {
-        while (!stopped && System.nanoTime() - endNanos < 0) {
-          var before = refused.get();
-          open(network, selector);
-          dropEnded(selector);
-          if (refused.get() != before || held.get() >= clients) {
-            LockSupport.parkNanos(PAUSE_NANOS);
-          }
-        }
+        network.call(() -> flood(selector));
       } finally {
         for (var key : selector.keys()) {
           key.channel().close();
@@ -80,11 +73,23 @@ public final class ConnectionFlood implements AutoCloseable {
     }
   }
 
-  private void open(Namespace network, Selector selector) throws IOException {
+  private Selector flood(Selector selector) throws IOException {
+    while (!stopped && System.nanoTime() - endNanos < 0) {
+      var before = refused.get();
+      open(selector);
+      dropEnded(selector);
+      if (refused.get() != before || held.get() >= clients) {
+        LockSupport.parkNanos(PAUSE_NANOS);
+      }
+    }
+    return selector;
+  }
+
+  private void open(Selector selector) throws IOException {
     for (var i = 0; i < OPENED_AT_ONCE && held.get() < clients && !stopped; i++) {
       SocketChannel channel;
       try {
-        channel = network.call(SocketChannel::open);
+        channel = SocketChannel.open();
       } catch (IOException e) {
         // This process can open no more files: the flood is at its maximum.
         refused.incrementAndGet();
@@ -135,7 +140,6 @@ public final class ConnectionFlood implements AutoCloseable {
   @Override
   public void close() throws IOException {
     stopped = true;
-    LockSupport.unpark(thread);
     try {
       thread.join();
     } catch (InterruptedException e) {

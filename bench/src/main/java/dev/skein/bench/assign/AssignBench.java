@@ -1,16 +1,20 @@
 package dev.skein.bench.assign;
 
 import dev.skein.bench.Figures;
-import dev.skein.bench.cluster.ControlConnection;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.node.identity.IdentityStore;
+import dev.skein.node.identity.NodeTls;
+import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
+import java.time.InstantSource;
 
 /// Measures the time from creating a service until every replica is planned, stored by a quorum,
 /// assigned and delivered to its worker, and until the managers know that all run. There are three
@@ -20,11 +24,8 @@ import java.io.IOException;
 /// Arguments: replicas (10,000), workers (1,000), rounds (3).
 @RealTime
 public final class AssignBench {
-  private final SimulatedFleet workers;
 
-  private AssignBench(SimulatedFleet workers) {
-    this.workers = workers;
-  }
+  private AssignBench() {}
 
   /// Runs all rounds.
   public static void main(String[] args) throws Exception {
@@ -34,16 +35,16 @@ public final class AssignBench {
     Figures.machine();
     try (var cluster = LocalCluster.start(3, 0);
         var workers = SimulatedFleet.join(cluster, count)) {
-      var bench = new AssignBench(workers);
+
       for (var i = 0; i < rounds; i++) {
-        bench.round(cluster, "assign-" + i, replicas);
+        round(cluster, workers, "assign-" + i, replicas);
       }
     }
     Figures.print("load at the end", Figures.load());
   }
 
-  private void round(LocalCluster cluster, String name, int replicas)
-      throws IOException, InterruptedException {
+  private static void round(LocalCluster cluster, SimulatedFleet workers, String name, int replicas)
+      throws IOException {
     var spec = SimulatedFleet.service(name, replicas);
     try (var client = cluster.leader().client()) {
       var start = System.nanoTime();
@@ -58,19 +59,19 @@ public final class AssignBench {
           name + ", " + replicas + " tasks delivered to " + workers.size() + " workers",
           "%.2f s, %.0f tasks/s; all known to run after %.2f s"
               .formatted(delivered, replicas / delivered, running));
-      remove(client, name);
+      remove(client, workers, name);
     }
   }
 
   /// Checks the workers' count against the cluster's state.
-  private static void requireAllAssigned(LocalCluster cluster, int replicas)
-      throws IOException, InterruptedException {
+  private static void requireAllAssigned(LocalCluster cluster, int replicas) throws IOException {
+    var leader = cluster.leader();
+    var identity = new IdentityStore(leader.data().resolve("identity.pem")).load().orElseThrow();
+    var tls = new NodeTls(identity, InstantSource.system());
     var assigned = 0;
-    try (var connection = ControlConnection.to(cluster.leader())) {
-      var pages =
-          connection
-              .control()
-              .list(ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_TASK).build());
+    try (var channels = new ManagerChannels(tls.channelCredentials())) {
+      var request = ListRequest.newBuilder().setKind(ObjectKind.OBJECT_KIND_TASK).build();
+      var pages = ControlGrpc.newBlockingStub(channels.to(leader.rpc())).list(request);
       while (pages.hasNext()) {
         for (var object : pages.next().getObjectsList()) {
           assigned += isAssigned(object.getTask()) ? 1 : 0;
@@ -90,7 +91,8 @@ public final class AssignBench {
         && state.getNumber() <= TaskState.TASK_STATE_RUNNING.getNumber();
   }
 
-  private void remove(EngineClient client, String name) throws IOException, InterruptedException {
+  private static void remove(EngineClient client, SimulatedFleet workers, String name)
+      throws IOException {
     client.delete("/services/" + name);
     LocalCluster.await(name + " is not removed", () -> workers.tasks() == 0);
     LocalCluster.await(

@@ -24,7 +24,7 @@ import java.util.logging.Logger;
 
 /// Many simulated workers of one cluster.
 @RealTime
-final class SimulatedFleet implements AutoCloseable {
+record SimulatedFleet(List<SimulatedWorker> workers) implements AutoCloseable {
   private static final int JOINS_AT_ONCE = 8;
   private static final int JOIN_ATTEMPTS_MAX = 30;
   private static final Duration JOIN_PAUSE = ConnectionLimiter.HANDSHAKE.dividedBy(5);
@@ -32,27 +32,18 @@ final class SimulatedFleet implements AutoCloseable {
   // Referenced here, because a garbage-collected logger loses its level.
   private static final Logger AGENT_LOG = Logger.getLogger(Agent.class.getName());
 
-  private final List<SimulatedWorker> workers = new ArrayList<>();
-
-  private SimulatedFleet() {}
-
   /// Joins `count` workers and waits until all are connected.
   static SimulatedFleet join(LocalCluster cluster, int count)
       throws IOException, InterruptedException, ExecutionException {
     // A thousand agents would log each change of the leader.
     AGENT_LOG.setLevel(Level.WARNING);
-    var fleet = new SimulatedFleet();
-    fleet.joinAll(cluster, count);
-    return fleet;
-  }
 
-  private void joinAll(LocalCluster cluster, int count)
-      throws IOException, InterruptedException, ExecutionException {
     var leader = cluster.leader();
     JoinToken token;
     try (var client = leader.client()) {
       token = JoinToken.parse(Json.text(client.object("/swarm"), "JoinTokens.Worker"));
     }
+    var workers = new ArrayList<SimulatedWorker>();
     var start = System.nanoTime();
     try (var joining = Executors.newFixedThreadPool(JOINS_AT_ONCE)) {
       var joins = new ArrayList<Future<SimulatedWorker>>();
@@ -70,6 +61,7 @@ final class SimulatedFleet implements AutoCloseable {
     Figures.print(
         "workers joined and connected",
         "%d in %.1f s".formatted(count, (System.nanoTime() - start) / 1e9));
+    return new SimulatedFleet(workers);
   }
 
   /// Retries, because the leader may change on a busy machine. All workers also come from one

@@ -25,16 +25,8 @@ import java.util.Random;
 
 /// A worker with a real agent, certificate and connection but simulated tasks.
 @RealTime
-final class SimulatedWorker implements AutoCloseable {
+record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoCloseable {
   private static final InstantSource CLOCK = InstantSource.system();
-
-  private final ManagerChannels channels;
-  private final Agent agent;
-
-  private SimulatedWorker(ManagerChannels channels, Agent agent) {
-    this.channels = channels;
-    this.agent = agent;
-  }
 
   /// Joins the cluster and connects.
   static SimulatedWorker join(int number, String manager, JoinToken token) throws IOException {

@@ -1,7 +1,5 @@
 package dev.skein.bench.assign;
 
-import com.google.gson.JsonArray;
-import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
@@ -9,6 +7,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.List;
 
 /// Measures a rolling update of many replicas on simulated workers, with three manager daemons:
 /// from the request until the managers report completion.
@@ -54,12 +53,10 @@ public final class UpdateBench {
     Figures.print("load at the end", Figures.load());
   }
 
-  private static double update(EngineClient client, int round)
-      throws IOException, InterruptedException {
+  private static double update(EngineClient client, int round) throws IOException {
     var service = client.object("/services/" + NAME);
     var spec = Json.make(service, "Spec");
-    var arguments = new JsonArray();
-    arguments.add(Integer.toString(3_600 + round));
+    var arguments = Json.strings(List.of(Integer.toString(3_600 + round)));
     Json.make(spec, "TaskTemplate.ContainerSpec").add("Args", arguments);
     var start = System.nanoTime();
     client.post(
@@ -71,7 +68,6 @@ public final class UpdateBench {
   }
 
   private static boolean isCompleted(EngineClient client) throws IOException {
-    JsonObject service = client.object("/services/" + NAME);
-    return Json.text(service, "UpdateStatus.State").equals("completed");
+    return Json.text(client.object("/services/" + NAME), "UpdateStatus.State").equals("completed");
   }
 }

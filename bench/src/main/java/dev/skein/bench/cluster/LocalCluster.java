@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /// A cluster of daemons on this machine, made and removed by a driver. Not thread-safe.
 @RealTime
@@ -45,36 +46,30 @@ public final class LocalCluster implements AutoCloseable {
     return given;
   }
 
-  /// A directory on disk for a driver's files. Its path is short because it will contain sockets.
-  public static Path newDirectory() throws IOException {
-    return Files.createTempDirectory(Path.of("/var/tmp"), "skein-bench");
-  }
-
   /// Starts a cluster and waits until every node is ready and every manager takes part.
-  public static LocalCluster start(int managers, int workers)
-      throws IOException, InterruptedException {
+  public static LocalCluster start(int managers, int workers) throws IOException {
     return start(launcher(), managers, workers);
   }
 
   /// Like the other method, with the daemons of the `skein` script `launcher`.
-  public static LocalCluster start(String launcher, int managers, int workers)
-      throws IOException, InterruptedException {
+  public static LocalCluster start(String launcher, int managers, int workers) throws IOException {
+    // On disk, and with a short path because it will contain sockets.
+    var root = Files.createTempDirectory(Path.of("/var/tmp"), "skein-bench");
     var cluster =
-        new LocalCluster(
-            new DevCluster(newDirectory(), launcher, System::nanoTime, Interrupts.NONE));
+        new LocalCluster(new DevCluster(root, launcher, System::nanoTime, Interrupts.NONE));
     try {
       cluster.cluster.up(managers, workers, false);
       cluster.nodes.addAll(cluster.cluster.nodes());
       cluster.awaitReady();
       return cluster;
-    } catch (IOException | InterruptedException | RuntimeException e) {
+    } catch (IOException | RuntimeException e) {
       cluster.close();
       throw e;
     }
   }
 
   /// Starts a node's daemon again and waits until it answers and all nodes are ready.
-  public void restart(DevNode node) throws IOException, InterruptedException {
+  public void restart(DevNode node) throws IOException {
     cluster.startAndAwait(node);
     // The others may not have noticed its absence yet.
     awaitReady();
@@ -101,7 +96,7 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /// The current leader.
-  public DevNode leader() throws IOException, InterruptedException {
+  public DevNode leader() throws IOException {
     var leaders = new ArrayList<DevNode>();
     await(
         "there is no leader",
@@ -140,7 +135,7 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /// Waits until every node is ready, and every manager reachable.
-  public void awaitReady() throws IOException, InterruptedException {
+  public void awaitReady() throws IOException {
     await(
         "not all nodes became ready; see " + cluster.root(),
         () -> {
@@ -158,19 +153,18 @@ public final class LocalCluster implements AutoCloseable {
   /// Waits until `check` holds.
   ///
   /// @throws IOException with `otherwise` if that takes too long
-  public static void await(String otherwise, Check check) throws IOException, InterruptedException {
+  public static void await(String otherwise, Check check) throws IOException {
     await(otherwise, LOOK_AGAIN_MS, check);
   }
 
   /// Like the other method, checking every `lookAgainMs` milliseconds.
-  public static void await(String otherwise, long lookAgainMs, Check check)
-      throws IOException, InterruptedException {
+  public static void await(String otherwise, long lookAgainMs, Check check) throws IOException {
     var deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_SECONDS);
     while (!check.done()) {
       if (System.nanoTime() - deadline > 0) {
         throw new IOException(otherwise);
       }
-      Thread.sleep(lookAgainMs);
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(lookAgainMs));
     }
   }
 

@@ -3,6 +3,7 @@ package dev.skein.bench.footprint;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
@@ -35,7 +36,7 @@ public final class FootprintBench {
     Figures.print("load at the end", Figures.load());
   }
 
-  private static void load(LocalCluster cluster) throws IOException, InterruptedException {
+  private static void load(LocalCluster cluster) throws IOException {
     try (var client = cluster.leader().client()) {
       client.post("/services/create", ProcessService.sleeping("sleepers", REPLICAS).spec());
       LocalCluster.await(
@@ -51,18 +52,13 @@ public final class FootprintBench {
     }
   }
 
-  /// A write that may fail when the leader changes, as on a busy machine.
-  @FunctionalInterface
-  private interface Write {
-    void send() throws IOException;
-  }
-
-  private static void insist(Write write) throws IOException, InterruptedException {
+  /// Repeats a write, which may fail when the leader changes, as on a busy machine.
+  private static void insist(EngineClient.Change<?> write) throws IOException {
     LocalCluster.await(
         "no write is acknowledged",
         () -> {
           try {
-            write.send();
+            write.attempt();
             return true;
           } catch (UnknownOutcomeException e) {
             return false;
@@ -104,9 +100,7 @@ public final class FootprintBench {
   }
 
   private static String role(DevNode node, DevNode leader) {
-    return node.name()
-        + (node.equals(leader)
-            ? " (leader)"
-            : node.name().startsWith("m") ? " (manager)" : " (worker)");
+    var role = node.equals(leader) ? "leader" : node.isManager() ? "manager" : "worker";
+    return "%s (%s)".formatted(node.name(), role);
   }
 }

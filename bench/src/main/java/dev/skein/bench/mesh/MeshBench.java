@@ -58,7 +58,7 @@ public final class MeshBench {
   /// Runs the comparison.
   ///
   /// @throws IOException when a program is missing or a process fails
-  public static void main(String[] args) throws IOException, InterruptedException {
+  public static void main(String[] args) throws IOException {
     int rounds = args.length > 0 ? Integer.parseInt(args[0]) : 7;
     int seconds = args.length > 1 ? Integer.parseInt(args[1]) : 3;
     int services = args.length > 2 ? Integer.parseInt(args[2]) : 1_000;

@@ -1,6 +1,6 @@
 package dev.skein.bench.mesh;
 
-import dev.skein.cli.framework.RealTime;
+import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
@@ -19,7 +19,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -29,7 +28,6 @@ import java.util.stream.Stream;
 /// that serves HTTP and, on the next port, bulk. Host 1 has no packet filter: it routes and runs
 /// the proxies. Hosts 2 and 3 run the kernel's mesh. Host 5 routes to 4 through a bare VXLAN: on
 /// one machine the second host's work costs the same processors, whatever balances.
-@RealTime
 final class Testbed implements AutoCloseable {
   /// A way from the client to a task.
   enum Route {
@@ -50,8 +48,6 @@ final class Testbed implements AutoCloseable {
       this.port = port;
     }
   }
-
-  private static final Duration START_MAX = Duration.ofSeconds(30);
 
   private static final String HAPROXY_DEFAULTS =
       """
@@ -105,7 +101,7 @@ final class Testbed implements AutoCloseable {
   }
 
   /// Builds every route and waits until it works. Returns the mesh of host 2.
-  IngressMesh start() throws IOException, InterruptedException {
+  IngressMesh start() throws IOException {
     Files.write(directory.resolve("64k"), new byte[64 * 1024]);
     client.ip(
         List.of(
@@ -128,8 +124,7 @@ final class Testbed implements AutoCloseable {
     return mesh;
   }
 
-  private void startBareVxlan(Namespace entry, Namespace behind)
-      throws IOException, InterruptedException {
+  private void startBareVxlan(Namespace entry, Namespace behind) throws IOException {
     task(behind, 4);
     client.ip(List.of("route add 169.254.64.4 via 10.9.0.5"));
     vxlan(entry, 5, 4, "169.254.64.4");
@@ -145,7 +140,7 @@ final class Testbed implements AutoCloseable {
             "route add %s via 10.9.1.%d".formatted(destination, peer)));
   }
 
-  private void startProxies(Namespace host) throws IOException, InterruptedException {
+  private void startProxies(Namespace host) throws IOException {
     task(host, 1);
     var http = PortOptions.newBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP).build();
     var task = Route.DIRECT.host;
@@ -223,7 +218,7 @@ final class Testbed implements AutoCloseable {
     return host;
   }
 
-  private void task(Namespace host, int number) throws IOException, InterruptedException {
+  private void task(Namespace host, int number) throws IOException {
     var task = namespace("task" + number);
     host.ip(
         List.of(
@@ -250,23 +245,16 @@ final class Testbed implements AutoCloseable {
     return Files.writeString(Files.createTempFile(directory, "", ".conf"), text).toString();
   }
 
-  private void serve(Namespace host, int port, String... command)
-      throws IOException, InterruptedException {
+  private void serve(Namespace host, int port, String... command) throws IOException {
     var process =
         new ProcessBuilder(host.command(command)).directory(directory.toFile()).inheritIO().start();
     opened.add(() -> process.destroyForcibly().onExit().join());
     await(host, ":" + port + " ", "ss", "-ltn");
   }
 
-  private static void await(Namespace host, String text, String... command)
-      throws IOException, InterruptedException {
-    long deadline = System.nanoTime() + START_MAX.toNanos();
-    while (!host.run(command).contains(text)) {
-      if (System.nanoTime() - deadline > 0) {
-        throw new IOException(List.of(command) + " does not show " + text + " in " + host.file());
-      }
-      Thread.sleep(50);
-    }
+  private static void await(Namespace host, String text, String... command) throws IOException {
+    var otherwise = List.of(command) + " does not show " + text + " in " + host.file();
+    LocalCluster.await(otherwise, () -> host.run(command).contains(text));
   }
 
   @Override

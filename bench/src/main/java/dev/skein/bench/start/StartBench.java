@@ -1,6 +1,5 @@
 package dev.skein.bench.start;
 
-import com.google.gson.JsonObject;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
@@ -48,8 +47,7 @@ public final class StartBench {
     Figures.print("load at the end", Figures.load());
   }
 
-  private static double start(EngineClient client, String name)
-      throws IOException, InterruptedException {
+  private static double start(EngineClient client, String name) throws IOException {
     var start = System.nanoTime();
     client.post("/services/create", ProcessService.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", 2, () -> LocalCluster.running(client, name) == 1);
@@ -58,11 +56,10 @@ public final class StartBench {
     return millis;
   }
 
-  private static double scale(EngineClient client, String name)
-      throws IOException, InterruptedException {
+  private static double scale(EngineClient client, String name) throws IOException {
     client.post("/services/create", ProcessService.sleeping(name, 1).spec());
     LocalCluster.await(name + " does not run", () -> LocalCluster.running(client, name) == 1);
-    JsonObject service = client.object("/services/" + name);
+    var service = client.object("/services/" + name);
     var version = Json.number(service, "Version.Index", 0);
     var spec = service.getAsJsonObject("Spec");
     Json.make(spec, "Mode.Replicated").addProperty("Replicas", REPLICAS);
@@ -75,8 +72,7 @@ public final class StartBench {
     return millis;
   }
 
-  private static void remove(EngineClient client, String name)
-      throws IOException, InterruptedException {
+  private static void remove(EngineClient client, String name) throws IOException {
     client.delete("/services/" + name);
     LocalCluster.await(
         name + " is not removed",

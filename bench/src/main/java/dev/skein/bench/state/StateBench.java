@@ -3,7 +3,6 @@ package dev.skein.bench.state;
 import com.google.protobuf.Timestamp;
 import dev.skein.bench.Figures;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
@@ -26,7 +25,6 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
@@ -70,14 +68,13 @@ public final class StateBench {
     Figures.print("heap per task, running", (heapBytes() - empty - idBytes()) / TASKS + " bytes");
     // Refreshes of RUNNING: the same work as a transition, but repeatable.
     for (var shape : List.of(new int[] {100, 1}, new int[] {1, 64}, new int[] {1, 1})) {
-      var rates = new double[ROUNDS];
+      var rates = new ArrayList<Double>();
       for (var round = 0; round < ROUNDS; round++) {
-        rates[round] = updateAll(TaskState.TASK_STATE_RUNNING, shape[0], shape[1], round + 1);
+        rates.add(updateAll(TaskState.TASK_STATE_RUNNING, shape[0], shape[1], round + 1));
       }
-      Arrays.sort(rates);
       Figures.print(
           "task updates, %d per set, %d sets per entry".formatted(shape[0], shape[1]),
-          "%.0f/s median of %d".formatted(rates[ROUNDS / 2], ROUNDS));
+          "%.0f/s median of %d".formatted(Figures.median(rates), ROUNDS));
     }
     snapshots();
   }
@@ -222,8 +219,7 @@ public final class StateBench {
   }
 
   private static byte[] bytes(List<Change> changes) {
-    ChangeSet set = ChangeSets.of(Instant.ofEpochSecond(1_700_000_000), changes);
-    return set.toByteArray();
+    return ChangeSets.of(Instant.ofEpochSecond(1_700_000_000), changes).toByteArray();
   }
 
   /// Processor time of this thread, unaffected by other work on the machine.

@@ -2,11 +2,10 @@ package dev.skein.api.operation;
 
 import static dev.skein.api.http.ApiException.badRequest;
 
-import dev.skein.model.UntilFilter;
+import dev.skein.model.FilterValue;
 import dev.skein.proto.v1.Filter;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
 
@@ -30,16 +29,10 @@ public final class FilterValues {
     return all;
   }
 
-  /// Whether the labels have `KEY` or `KEY=VALUE`.
-  public static boolean hasLabel(Map<String, String> labels, String wanted) {
-    var parts = wanted.split("=", 2);
-    return parts.length == 1 ? labels.containsKey(wanted) : parts[1].equals(labels.get(parts[0]));
-  }
-
   /// The value of `until`: a time, or an age before now.
   public static Instant moment(String text, Instant now) {
     try {
-      return UntilFilter.parse(text, now);
+      return FilterValue.until(text, now);
     } catch (IllegalArgumentException e) {
       throw badRequest(String.valueOf(e.getMessage()));
     }

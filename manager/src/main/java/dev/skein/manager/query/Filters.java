@@ -3,6 +3,7 @@ package dev.skein.manager.query;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.FilterValue;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Filter;
 import java.util.ArrayList;
@@ -95,9 +96,7 @@ final class Filters {
   /// Whether the labels match every value, `key` or `key=value`, as in Docker.
   boolean labels(String name, Map<String, String> labels) {
     for (var value : of(name)) {
-      var equals = value.indexOf('=');
-      var actual = labels.get(equals < 0 ? value : value.substring(0, equals));
-      if (actual == null || (equals >= 0 && !actual.equals(value.substring(equals + 1)))) {
+      if (!FilterValue.hasLabel(labels, value)) {
         return false;
       }
     }

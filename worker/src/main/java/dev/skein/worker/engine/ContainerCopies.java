@@ -23,17 +23,11 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /// Serves `docker cp`. Thread-safe; calls block.
-final class ContainerCopies {
-  private final NodeContainers containers;
-
+record ContainerCopies(NodeContainers containers) {
   @FunctionalInterface
   private interface Work {
     void run(ContainerRoot root, ConfinedTree tree)
         throws IOException, RuntimeRejection, InterruptedException;
-  }
-
-  ContainerCopies(NodeContainers containers) {
-    this.containers = containers;
   }
 
   /// A container that does not run stays so until the work is done.
@@ -87,11 +81,11 @@ final class ContainerCopies {
 
   StreamObserver<ArchivePart> copyIn(StreamObserver<Empty> caller) {
     var incoming = new Incoming((ServerCallStreamObserver<Empty>) caller);
-    Thread.startVirtualThread(() -> Calls.answer(caller, () -> unpack(incoming)));
+    Thread.startVirtualThread(() -> Calls.perform(caller, () -> unpack(incoming)));
     return incoming;
   }
 
-  private Empty unpack(Incoming incoming)
+  private void unpack(Incoming incoming)
       throws IOException, RuntimeRejection, InterruptedException {
     var target = incoming.next().getTarget();
     inside(
@@ -101,7 +95,6 @@ final class ContainerCopies {
           var owner = user.isEmpty() ? null : new Unpacker.Owner(user.get(0), user.get(1));
           new Unpacker(tree, target.getPath(), owner, target.getKeepTypes()).unpack(incoming);
         });
-    return Empty.getDefaultInstance();
   }
 
   private static final class Outgoing extends OutputStream {

@@ -1,5 +1,7 @@
 package dev.skein.worker.engine;
 
+import static dev.skein.worker.local.Calls.perform;
+
 import com.google.protobuf.Empty;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.proto.v1.ArchivePart;
@@ -52,22 +54,8 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
     this.containers = containers;
     this.clock = clock;
     runtime = containers.runtime();
-    stops = new ContainerStops(containers);
+    stops = new ContainerStops(containers, runtime);
     copies = new ContainerCopies(containers);
-  }
-
-  @FunctionalInterface
-  private interface Action {
-    void run() throws Exception;
-  }
-
-  private static void perform(StreamObserver<Empty> caller, Action action) {
-    Calls.answer(
-        caller,
-        () -> {
-          action.run();
-          return Empty.getDefaultInstance();
-        });
   }
 
   private ContainerInfo running(String ref) throws InterruptedException {

@@ -12,15 +12,7 @@ import java.util.Map;
 import java.util.concurrent.ExecutionException;
 
 /// Stops and signals containers for users. Thread-safe; calls block.
-final class ContainerStops {
-  private final NodeContainers containers;
-  private final ContainerRuntime runtime;
-
-  ContainerStops(NodeContainers containers) {
-    this.containers = containers;
-    runtime = containers.runtime();
-  }
-
+record ContainerStops(NodeContainers containers, ContainerRuntime runtime) {
   /// Ends a container whatever its restart policy says. Its ports are free afterwards.
   void stop(ContainerInfo container, ContainerSignal how) throws IOException, InterruptedException {
     // An invalid signal must leave the restart policy in force.

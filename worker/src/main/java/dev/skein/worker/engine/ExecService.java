@@ -52,7 +52,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
 
   @Override
   public void send(ExecInput input, StreamObserver<Empty> caller) {
-    Calls.answer(caller, () -> deliver(input));
+    Calls.perform(caller, () -> deliver(input));
   }
 
   private void execute(ExecRun run, Calls.Sink<ExecOutput> sink) throws Exception {
@@ -92,7 +92,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     }
   }
 
-  private Empty deliver(ExecInput input) throws Exception {
+  private void deliver(ExecInput input) throws Exception {
     var session = sessions.get(input.getId());
     if (session == null) {
       throw Calls.conflict("the command does not run");
@@ -103,7 +103,6 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     } else {
       session.write(input.getStdin());
     }
-    return Empty.getDefaultInstance();
   }
 
   /// Calls the leader and runs the command that it names, which is killed if the call ends. Returns

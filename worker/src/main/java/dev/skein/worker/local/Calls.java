@@ -1,5 +1,6 @@
 package dev.skein.worker.local;
 
+import com.google.protobuf.Empty;
 import dev.skein.worker.runtime.RuntimeRejection;
 import io.grpc.Context;
 import io.grpc.Status;
@@ -35,6 +36,22 @@ public final class Calls {
   @FunctionalInterface
   public interface Producer<T> {
     void produce(Sink<T> sink) throws Exception;
+  }
+
+  /// Work without a result.
+  @FunctionalInterface
+  public interface Action {
+    void run() throws Exception;
+  }
+
+  /// As [#answer], with the empty message.
+  public static void perform(StreamObserver<Empty> caller, Action action) {
+    answer(
+        caller,
+        () -> {
+          action.run();
+          return Empty.getDefaultInstance();
+        });
   }
 
   /// Answers with one message. The work goes on to its end even if the caller leaves.

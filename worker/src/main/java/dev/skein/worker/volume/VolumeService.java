@@ -1,6 +1,7 @@
 package dev.skein.worker.volume;
 
 import com.google.protobuf.Empty;
+import dev.skein.model.FilterValue;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.PrunedVolumes;
@@ -51,14 +52,13 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
 
   @Override
   public void remove(VolumeRef request, StreamObserver<Empty> caller) {
-    Calls.answer(
+    Calls.perform(
         caller,
         () -> {
           var users = store.removeUnlessUsed(request.getName());
           if (!users.isEmpty()) {
             throw Calls.conflict("remove " + request.getName() + ": volume is in use - " + users);
           }
-          return Empty.getDefaultInstance();
         });
   }
 
@@ -135,20 +135,11 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
   }
 
   private static boolean has(Volume volume, String label) {
-    var parts = label.split("=", 2);
-    var value = volume.getLabelsMap().get(parts[0]);
-    return value != null && (parts.length == 1 || value.equals(parts[1]));
+    return FilterValue.hasLabel(volume.getLabelsMap(), label);
   }
 
   private static boolean isTrue(Filter filter) {
-    var value = String.join(",", filter.getValuesList());
-    return switch (value) {
-      case "true", "1" -> true;
-      case "false", "0" -> false;
-      default ->
-          throw new IllegalArgumentException(
-              "invalid filter '" + filter.getName() + "=" + value + "': use true or false");
-    };
+    return FilterValue.isTrue(filter.getName(), String.join(",", filter.getValuesList()));
   }
 
   private static long bytes(Path directory) throws IOException {

@@ -2,8 +2,8 @@ package dev.skein.api.route.network;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.FilterValues.combined;
-import static dev.skein.api.operation.FilterValues.hasLabel;
 import static dev.skein.api.operation.FilterValues.moment;
+import static dev.skein.model.FilterValue.hasLabel;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.model.Networks;

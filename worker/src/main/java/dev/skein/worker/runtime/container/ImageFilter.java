@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.model.UntilFilter;
+import dev.skein.model.FilterValue;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
 import java.nio.file.FileSystems;
@@ -36,7 +36,7 @@ final class ImageFilter {
       String name, String value, List<ImageInfo> all, Instant now) {
     return switch (name) {
       case "dangling" ->
-          isTrue(value)
+          FilterValue.isTrue(name, value)
               ? image -> image.getRepoTagsCount() == 0
               : image -> image.getRepoTagsCount() > 0;
       case "label" -> labelled(value);
@@ -44,7 +44,7 @@ final class ImageFilter {
       case "reference" -> named(value);
       case "before" -> before(created(value, all));
       case "since" -> before(created(value, all) + 1).negate();
-      case "until" -> before(UntilFilter.parse(value, now).getEpochSecond());
+      case "until" -> before(FilterValue.until(value, now).getEpochSecond());
       default ->
           throw new IllegalArgumentException(
               "invalid filter '%s': use dangling, label, label!, reference, before, since or until"
@@ -52,22 +52,8 @@ final class ImageFilter {
     };
   }
 
-  /// The value of the filter `dangling`.
-  static boolean isTrue(String value) {
-    return switch (value) {
-      case "true", "1" -> true;
-      case "false", "0" -> false;
-      default ->
-          throw new IllegalArgumentException(
-              "invalid filter 'dangling=" + value + "': use true or false");
-    };
-  }
-
   private static Predicate<ImageInfo> labelled(String label) {
-    var pair = label.split("=", 2);
-    return image ->
-        image.containsLabels(pair[0])
-            && (pair.length == 1 || image.getLabelsOrThrow(pair[0]).equals(pair[1]));
+    return image -> FilterValue.hasLabel(image.getLabelsMap(), label);
   }
 
   private static Predicate<ImageInfo> named(String glob) {

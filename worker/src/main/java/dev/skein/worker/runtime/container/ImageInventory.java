@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import dev.skein.model.FilterValue;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
@@ -169,7 +170,7 @@ final class ImageInventory {
     var all =
         filters.stream()
             .filter(filter -> filter.getName().equals("dangling"))
-            .anyMatch(filter -> !ImageFilter.isTrue(filter.getValues(0)));
+            .anyMatch(filter -> !FilterValue.isTrue("dangling", filter.getValues(0)));
     var others = filters.stream().filter(filter -> !filter.getName().equals("dangling")).toList();
     var chosen =
         list(others, now).stream()

@@ -1,5 +1,6 @@
 package dev.skein.api.route.log;
 
+import static dev.skein.proto.v1.LogStream.LOG_STREAM_STDERR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.api.json.ProtoJson;
@@ -57,10 +58,7 @@ public final class LineFrames {
   }
 
   private static byte stream(LogLine line) {
-    return switch (line.getStream()) {
-      case LOG_STREAM_STDERR -> LogStream.STDERR;
-      case LOG_STREAM_STDOUT, LOG_STREAM_UNSPECIFIED, UNRECOGNIZED -> LogStream.STDOUT;
-    };
+    return line.getStream() == LOG_STREAM_STDERR ? LogStream.STDERR : LogStream.STDOUT;
   }
 
   private String prefix(LogLine line) {

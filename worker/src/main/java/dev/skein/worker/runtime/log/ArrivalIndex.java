@@ -148,17 +148,11 @@ final class ArrivalIndex {
   }
 
   private void replace(ByteBuffer content) throws IOException {
-    content.flip();
-    pairs = content.remaining() / PAIR_BYTES;
+    var bytes = new byte[content.position()];
+    content.get(0, bytes);
+    pairs = bytes.length / PAIR_BYTES;
     var next = file.resolveSibling(file.getFileName() + ".next");
-    try (var channel =
-        FileChannel.open(
-            next,
-            StandardOpenOption.CREATE,
-            StandardOpenOption.WRITE,
-            StandardOpenOption.TRUNCATE_EXISTING)) {
-      channel.write(content);
-    }
+    Files.write(next, bytes);
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }

@@ -11,13 +11,10 @@ final class Arrivals {
   private long[] values;
   private int length;
 
-  private Arrivals(long[] values) {
+  /// @param values offsets and nanoseconds since 1970 in turns
+  Arrivals(long... values) {
     this.values = values;
     length = values.length;
-  }
-
-  static Arrivals of(long[] offsetsAndNanos) {
-    return new Arrivals(offsetsAndNanos);
   }
 
   int pairs() {

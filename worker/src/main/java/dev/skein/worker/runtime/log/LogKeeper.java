@@ -68,11 +68,7 @@ public final class LogKeeper implements AutoCloseable {
   ///
   /// @param directory where the task writes `stdout` and `stderr`
   /// @param indexDirectory where the keeper records times; a different directory
-  public TaskLog follow(Path directory, Path indexDirectory) throws IOException {
-    return follow(directory, indexDirectory, DriverConfig.getDefaultInstance());
-  }
-
-  /// The same for a task whose log options may ask for another size.
+  /// @param driver the task's log options, which may ask for another size
   public TaskLog follow(Path directory, Path indexDirectory, DriverConfig driver)
       throws IOException {
     var log = new TaskLog(directory, indexDirectory, policy.with(driver), clock);

@@ -78,11 +78,11 @@ public final class LogReader implements AutoCloseable {
   public @Nullable LogEntry next() throws IOException, InterruptedException {
     var entry = poll();
     while (entry == null && !over && !closed) {
-      var change = log.change();
+      var change = log.nextChange();
       refresh();
       entry = poll();
       if (entry == null && !over && !closed) {
-        log.awaitChange(change);
+        TaskLog.await(change);
       }
     }
     return entry;

@@ -52,7 +52,7 @@ public final class RawReader implements Closeable {
   /// @throws IOException if output was lost
   public @Nullable Chunk next(boolean follow) throws IOException, InterruptedException {
 
-    var change = log.change();
+    var change = log.nextChange();
     var ended = log.ended();
     for (var left = cursors.size(); left > 0; left--) {
       var cursor = cursors.removeFirst();
@@ -65,7 +65,7 @@ public final class RawReader implements Closeable {
     if (ended || !follow) {
       return null;
     }
-    log.awaitChange(change);
+    TaskLog.await(change);
     return new Chunk(LogStream.STDOUT, ByteString.EMPTY);
   }
 

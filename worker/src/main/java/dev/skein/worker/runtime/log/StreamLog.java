@@ -182,7 +182,7 @@ final class StreamLog {
         truncations,
         rewrites,
         from,
-        Arrivals.of(index.read(from)),
+        new Arrivals(index.read(from)),
         observedAt);
   }
 

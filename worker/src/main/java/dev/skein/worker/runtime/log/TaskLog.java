@@ -10,9 +10,9 @@ import java.time.InstantSource;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.atomic.AtomicReference;
 
 /// The log of one task. Thread-safe.
 public final class TaskLog {
@@ -24,9 +24,8 @@ public final class TaskLog {
   private final Path lossFile;
   private final InstantSource clock;
   private final Map<LogStream, StreamLog> streams = new EnumMap<>(LogStream.class);
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition changes = lock.newCondition();
-  private long changeCount;
+  private final AtomicReference<CountDownLatch> change =
+      new AtomicReference<>(new CountDownLatch(1));
   private volatile boolean ended;
   private volatile boolean relayed;
 
@@ -117,35 +116,17 @@ public final class TaskLog {
     }
   }
 
-  long change() {
-    lock.lock();
-    try {
-      return changeCount;
-    } finally {
-      lock.unlock();
-    }
+  /// Counts down at the next change. A reader takes it before it looks at the log.
+  CountDownLatch nextChange() {
+    return change.get();
   }
 
   void changed() {
-    lock.lock();
-    try {
-      changeCount++;
-      changes.signalAll();
-    } finally {
-      lock.unlock();
-    }
+    change.getAndSet(new CountDownLatch(1)).countDown();
   }
 
-  /// Waits until [#change] differs from `known`, or for [#LOOK_AGAIN_MILLIS].
-  void awaitChange(long known) throws InterruptedException {
-    lock.lock();
-    try {
-      var left = TimeUnit.MILLISECONDS.toNanos(LOOK_AGAIN_MILLIS);
-      while (changeCount == known && left > 0) {
-        left = changes.awaitNanos(left);
-      }
-    } finally {
-      lock.unlock();
-    }
+  /// Waits for a result of [#nextChange], at most for [#LOOK_AGAIN_MILLIS].
+  static void await(CountDownLatch change) throws InterruptedException {
+    var _ = change.await(LOOK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.proto.v1.DriverConfig;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.log.LogKeeper;
 import dev.skein.worker.runtime.log.LogPolicy;
@@ -180,7 +181,7 @@ class FullDiskTest {
     var stderr = Files.createFile(directory.resolve("stderr"));
     var times = Files.createDirectory(disk().resolve("times"));
     try (var keeper = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
-      var log = keeper.follow(directory, times);
+      var log = keeper.follow(directory, times, DriverConfig.getDefaultInstance());
       fill();
       ContainerLab.await(() -> log.lostOutputWithin(Duration.ofHours(1)));
     } finally {
@@ -188,7 +189,7 @@ class FullDiskTest {
     }
 
     try (var next = new LogKeeper(LogPolicy.DEFAULT, InstantSource.system())) {
-      next.follow(directory, times);
+      next.follow(directory, times, DriverConfig.getDefaultInstance());
       ContainerLab.await(() -> Files.size(stderr) > 0);
     }
     assertThat(stderr).hasContent("skein: output may be missing above: the node's disk was full");

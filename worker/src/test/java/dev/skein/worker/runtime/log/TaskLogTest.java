@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.process.Awaiting;
+import dev.skein.proto.v1.DriverConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 class TaskLogTest {
+  private static final DriverConfig NO_OPTIONS = DriverConfig.getDefaultInstance();
 
   private static final LogOptions FOLLOW =
       new LogOptions(true, -1, null, null, LogOptions.ALL.streams(), Map.of(), false);
@@ -93,7 +95,7 @@ class TaskLogTest {
   }
 
   private TaskLog threeLinesOfEach() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "out1\n");
     write(taskLog, 2, LogStream.STDERR, "err1\n");
     write(taskLog, 3, LogStream.STDERR, "err2\n");
@@ -107,7 +109,7 @@ class TaskLogTest {
   void anAttachedReaderGetsEveryByteBeyondTheLimit() throws Exception {
     write(LogStream.STDOUT, "");
     write(LogStream.STDERR, "");
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var text = "0123456789\n".repeat(100_000);
     var read = new StringBuilder();
     try (var reader = new RawReader(taskLog, Map.of())) {
@@ -146,7 +148,7 @@ class TaskLogTest {
 
   @Test
   void tailCountsALastLineWithoutAnEnd() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "a\nb\nc");
     assertThat(lines(taskLog, LogOptions.ALL)).containsExactly("a", "b", "c");
     assertThat(lines(taskLog, tail(1))).containsExactly("c");
@@ -192,7 +194,7 @@ class TaskLogTest {
 
   @Test
   void longLinesAreSplitBetweenCharacters() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     // Three bytes each, so that 16 KiB is not a whole number of them.
     var line = "€".repeat(20_000);
     write(taskLog, 1, LogStream.STDOUT, line + "\nshort\n");
@@ -219,7 +221,7 @@ class TaskLogTest {
   @Test
   void aLineOfAnyLengthIsGivenBackByteForByteAndInOnePiece() throws Exception {
     keepMore();
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var line = new byte[3_000_000];
     new java.util.Random(5).nextBytes(line);
     for (var i = 0; i < line.length; i++) {
@@ -254,7 +256,7 @@ class TaskLogTest {
   @Test
   void aLineWithoutAnEndIsGivenOutWhenItIsVeryLong() throws Exception {
     keepMore();
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "x".repeat(LogEntry.UNFINISHED_BYTES_MAX - 1));
     write(taskLog, 2, LogStream.STDOUT, "xyz");
     var entries = new ArrayList<LogEntry>();
@@ -271,7 +273,7 @@ class TaskLogTest {
 
   @Test
   void aFollowerSeesLinesAsTheyComeAndEndsWithTheTask() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(LogStream.STDOUT, "first\n");
     var seen = new ConcurrentLinkedQueue<String>();
     var reading =
@@ -298,7 +300,7 @@ class TaskLogTest {
 
   @Test
   void closingAReaderEndsItsWait() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var reader = taskLog.read(FOLLOW);
     var last =
         CompletableFuture.supplyAsync(
@@ -315,7 +317,7 @@ class TaskLogTest {
 
   @Test
   void aLogThatIsWrittenAllTheTimeStaysBoundedAndLosesNothingRecent() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var file = log.resolve("stdout");
     // An independent process that keeps its descriptor, as a task does. It writes 600 lines for
     // each
@@ -362,7 +364,7 @@ class TaskLogTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aSlowReaderGetsEveryLineAndThenTheLogShrinks(boolean follow) throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var burst = ("x".repeat(99) + "\n").repeat(1_500);
     write(taskLog, 1, LogStream.STDOUT, burst);
     var lines = new ArrayList<String>();
@@ -379,7 +381,7 @@ class TaskLogTest {
 
   @Test
   void aFollowerThatIsTooFarBehindIsToldOfTheGap() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "first\n");
     try (var reader = taskLog.read(FOLLOW)) {
       assertThat(reader.next()).extracting(LogEntry::line).isEqualTo("first");
@@ -395,7 +397,7 @@ class TaskLogTest {
 
   @Test
   void aReaderContinuesAmongLinesOfTheSameTimeOrIsToldOfTheGap() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "a\nb\nc\n");
     var afterA = Map.of(LogStream.STDOUT, read(taskLog, LogOptions.ALL).getFirst().end());
     assertThat(lines(taskLog, tail(0).from(afterA))).containsExactly("b", "c");
@@ -405,7 +407,7 @@ class TaskLogTest {
 
   @Test
   void aFollowerMayAskForALineThatStaysUnfinished() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "Password:");
     var options = new LogOptions(true, -1, null, null, Set.of(LogStream.STDOUT), Map.of(), true);
     try (var reader = taskLog.read(options)) {
@@ -418,7 +420,7 @@ class TaskLogTest {
 
   @Test
   void aLogThatSomeoneTruncatedIsReadFromItsNewStart() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "old line\n");
     Files.write(log.resolve("stdout"), new byte[0]);
     taskLog.observe();
@@ -429,7 +431,7 @@ class TaskLogTest {
   @Test
   void aFileThatIsTruncatedWhileALongLineIsReadEndsTheReading() throws Exception {
     keepMore();
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     write(taskLog, 1, LogStream.STDOUT, "x".repeat(200_000) + "\n");
     try (var reader = taskLog.read(LogOptions.ALL)) {
       assertThat(reader.next()).isNotNull();
@@ -469,7 +471,7 @@ class TaskLogTest {
 
   @Test
   void theKeeperNotesTimesByItself() throws Exception {
-    var taskLog = keeper.follow(log, times);
+    var taskLog = keeper.follow(log, times, NO_OPTIONS);
     now.set(START.plusSeconds(9));
     write(LogStream.STDERR, "noticed\n");
     await(() -> Files.size(times.resolve("stderr")) == 32);

@@ -172,7 +172,7 @@ final class BridgeNetworks {
             throw Status.PERMISSION_DENIED
                 .withDescription(
                     "network %s has active endpoints: stop or disconnect container %s first"
-                        .formatted(network.getSpec().getName(), ContainerInfos.shortId(container)))
+                        .formatted(network.getSpec().getName(), Networks.shortId(container)))
                 .asRuntimeException();
           }
         });

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Timestamp;
 import dev.skein.model.Mounts;
+import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AssignedTask;
@@ -27,7 +28,6 @@ import org.jspecify.annotations.Nullable;
 /// Describes containers as `docker inspect` does. Pure.
 final class ContainerInfos {
   private static final String SWARM = "com.docker.swarm.";
-  private static final int SHORT_ID_CHARS = 12;
 
   /// Go's zero time, which Docker writes for "never".
   private static final Timestamp NEVER = Times.timestamp(Instant.parse("0001-01-01T00:00:00Z"));
@@ -93,10 +93,6 @@ final class ContainerInfos {
     return completed(info, container.spec()).setState(state(container));
   }
 
-  static String shortId(String id) {
-    return id.substring(0, Math.min(id.length(), SHORT_ID_CHARS));
-  }
-
   /// Adds what follows from the image.
   ///
   /// @param whole with the image's defaults
@@ -111,7 +107,8 @@ final class ContainerInfos {
     var config =
         info.getConfigBuilder()
             .clearEnv()
-            .setHostname(spec.getHostname().isEmpty() ? shortId(whole.id()) : spec.getHostname())
+            .setHostname(
+                spec.getHostname().isEmpty() ? Networks.shortId(whole.id()) : spec.getHostname())
             .setUser(requireNonNullElse(whole.user(), ""))
             .setWorkingDir(requireNonNullElse(whole.workdir(), ""));
     whole.env().forEach((name, value) -> config.addEnv(name + "=" + value));

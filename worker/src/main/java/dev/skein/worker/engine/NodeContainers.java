@@ -66,7 +66,7 @@ final class NodeContainers implements ContainerAccess.Listener {
     begun = clock.instant();
     events = new ContainerEvents(clock);
     bridges = new BridgeNetworks(directory.resolve("networks"));
-    var joined = new OneOffNetworks(networks, bridges);
+    var joined = new OneOffNetworks(networks, bridges, networks.node());
     oneOffs = new OneOffs(directory, runtime, joined, events);
     runs = new OneOffRuns(oneOffs, runtime, joined, events);
     healthWatch = new HealthWatch(runtime, clock, runs::isClosed);

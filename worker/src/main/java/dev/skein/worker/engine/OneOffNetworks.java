@@ -21,11 +21,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Puts one-off containers into their networks. Thread-safe for different containers.
-final class OneOffNetworks {
-  private final ContainerNetworks overlays;
-  private final BridgeNetworks bridges;
-  private final NodeNetworks node;
-
+record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNetworks node) {
   /// @param network null for the node's own
   record Joined(NetworkSettings settings, Provisions.@Nullable Network network) {}
 
@@ -34,20 +30,6 @@ final class OneOffNetworks {
   /// @param all by the keys of its settings
   private record Given(
       Map<String, NetworkAttachment> all, List<NetworkAttachment> overlays, List<Link> bridges) {}
-
-  OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges) {
-    this.overlays = overlays;
-    this.bridges = bridges;
-    node = overlays.node();
-  }
-
-  BridgeNetworks bridges() {
-    return bridges;
-  }
-
-  boolean isOutsideSwarm() {
-    return overlays.isOutsideSwarm();
-  }
 
   boolean hasNamespace(String id) {
     return node.ownNetwork(id).isPresent();

@@ -132,7 +132,7 @@ final class OneOffRuns {
         id,
         container -> {
           var record = oneOffs.record(id);
-          if (networks.isOutsideSwarm() && OneOffs.holdsNetworks(record)) {
+          if (networks.overlays().isOutsideSwarm() && OneOffs.holdsNetworks(record)) {
             var rest = networks.withoutOverlays(record);
             if (!rest.equals(record.getNetworkSettings())) {
               oneOffs.reconnect(id, rest);

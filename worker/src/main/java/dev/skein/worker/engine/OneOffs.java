@@ -180,7 +180,7 @@ final class OneOffs {
           .setHostname(
               info.getNetworkSettings().containsNetworks(Networks.HOST)
                   ? String.join("", ProcFs.table("sys/kernel/hostname"))
-                  : ContainerInfos.shortId(info.getId()));
+                  : Networks.shortId(info.getId()));
     }
     var task = RunOptions.task(info.build());
     var access = runtime.access();

@@ -1,14 +1,13 @@
 package dev.skein.worker.registry;
 
-import java.io.IOException;
-import java.math.BigInteger;
+import dev.skein.model.Cidr;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.Proxy;
 import java.net.URI;
-import java.net.URL;
 import java.util.Locale;
 import java.util.Map;
+import org.apache.hc.client5.http.impl.DefaultSchemePortResolver;
+import org.apache.hc.core5.http.HttpException;
+import org.apache.hc.core5.http.HttpHost;
 import org.jspecify.annotations.Nullable;
 
 /// The proxies that registries are asked through. The variables are those that Docker's daemon
@@ -19,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 record Proxies(Map<String, String> environment) {
 
   /// The proxy on the way to an address, or null for none.
-  @Nullable Proxy to(URL address) throws IOException {
-    var variable = address.getProtocol().toUpperCase(Locale.ROOT) + "_PROXY";
+  @Nullable HttpHost to(HttpHost address) throws HttpException {
+    var variable = address.getSchemeName().toUpperCase(Locale.ROOT) + "_PROXY";
     var proxy = value(variable);
     if (proxy.isEmpty() || isDirect(address)) {
       return null;
@@ -28,13 +27,12 @@ record Proxies(Map<String, String> environment) {
     try {
       var uri = URI.create(proxy.contains("://") ? proxy : "http://" + proxy);
       if ("http".equals(uri.getScheme()) && uri.getHost() != null && uri.getUserInfo() == null) {
-        var port = uri.getPort() < 0 ? 80 : uri.getPort();
-        return new Proxy(Proxy.Type.HTTP, InetSocketAddress.createUnresolved(uri.getHost(), port));
+        return new HttpHost(uri.getHost(), uri.getPort() < 0 ? 80 : uri.getPort());
       }
     } catch (IllegalArgumentException e) {
-      throw new IOException(variable + " of the daemon is no address", e);
+      throw new HttpException(variable + " of the daemon is no address", e);
     }
-    throw new IOException(variable + " of the daemon must be like http://HOST:PORT");
+    throw new HttpException(variable + " of the daemon must be like http://HOST:PORT");
   }
 
   private String value(String name) {
@@ -44,12 +42,12 @@ record Proxies(Map<String, String> environment) {
         : value.strip();
   }
 
-  private boolean isDirect(URL address) {
-    var host = address.getHost().toLowerCase(Locale.ROOT).replaceAll("[\\[\\]]", "");
+  private boolean isDirect(HttpHost address) {
+    var host = address.getHostName().toLowerCase(Locale.ROOT).replaceAll("[\\[\\]]", "");
     if (host.equals("localhost") || isWithin("127.0.0.0/8", host) || isWithin("::1/128", host)) {
       return true;
     }
-    var port = address.getPort() < 0 ? address.getDefaultPort() : address.getPort();
+    var port = DefaultSchemePortResolver.INSTANCE.resolve(address);
     for (var rule : value("NO_PROXY").toLowerCase(Locale.ROOT).split(",", -1)) {
       if (matches(rule.strip(), host, port)) {
         return true;
@@ -80,13 +78,8 @@ record Proxies(Map<String, String> environment) {
       return false;
     }
     try {
-      var first = InetAddress.ofLiteral(parts[0]).getAddress();
-      var address = InetAddress.ofLiteral(host).getAddress();
-      var free = first.length * Byte.SIZE - Integer.parseInt(parts[1]);
-      return first.length == address.length
-          && new BigInteger(1, first)
-              .shiftRight(free)
-              .equals(new BigInteger(1, address).shiftRight(free));
+      var range = new Cidr(InetAddress.ofLiteral(parts[0]), Integer.parseInt(parts[1]));
+      return range.contains(InetAddress.ofLiteral(host));
     } catch (IllegalArgumentException e) {
       // The host is a name.
       return false;

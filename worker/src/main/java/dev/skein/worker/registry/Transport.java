@@ -3,7 +3,6 @@ package dev.skein.worker.registry;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.InetSocketAddress;
 import java.net.SocketException;
 import java.net.URI;
 import java.net.UnknownHostException;
@@ -118,14 +117,7 @@ final class Transport implements AutoCloseable {
     @Override
     protected @Nullable HttpHost determineProxy(HttpHost target, HttpContext context)
         throws HttpException {
-      try {
-        var proxy = proxies.to(URI.create(target.toURI()).toURL());
-        return proxy != null && proxy.address() instanceof InetSocketAddress address
-            ? new HttpHost(address.getHostString(), address.getPort())
-            : null;
-      } catch (IOException e) {
-        throw new HttpException(String.valueOf(e.getMessage()), e);
-      }
+      return proxies.to(target);
     }
   }
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.apache.hc.core5.http.HttpHost;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -77,8 +78,7 @@ class ProxiesTest {
                 "HTTPS_PROXY", "http://secure:3128",
                 "http_proxy", "plain",
                 "NO_PROXY", "corp.test, *.inner.test,10.0.0.0/8,ported.test:5000"));
-    var found = proxies.to(URI.create(address).toURL());
-    assertThat(found == null ? "" : found.address().toString().replace("/<unresolved>", ""))
-        .isEqualTo(proxy);
+    var found = proxies.to(HttpHost.create(URI.create(address)));
+    assertThat(found == null ? "" : found.toHostString()).isEqualTo(proxy);
   }
 }

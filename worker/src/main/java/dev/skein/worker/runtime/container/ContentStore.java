@@ -18,7 +18,6 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.BlockingClientCall;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -93,20 +92,9 @@ record ContentStore(Containerd containerd) {
     }
   }
 
-  /// Stores a small document.
-  ///
-  /// @param references labels that keep what it refers to from the garbage collection
-  void write(byte[] bytes, Map<String, String> references) throws IOException {
-    var file = Descriptor.newBuilder().setDigest(digest(bytes)).setSize(bytes.length).build();
-    write(
-        file,
-        references,
-        offset -> new ByteArrayInputStream(bytes, (int) offset, bytes.length),
-        progress -> {});
-  }
-
   /// Stores a file unless it is there.
   ///
+  /// @param labels keep what it refers to from the garbage collection
   /// @param written told how many bytes came in, each time some did
   void write(Descriptor file, Map<String, String> labels, Source source, LongConsumer written)
       throws IOException {

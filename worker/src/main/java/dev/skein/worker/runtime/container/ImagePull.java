@@ -29,7 +29,16 @@ import org.slf4j.LoggerFactory;
 
 /// One pull of an image: layers come in side by side and are unpacked one on the other. Layers that
 /// other images have brought are not loaded again, and packed ones are not kept.
-final class ImagePull {
+///
+/// @param containerd under a lease of the pull's own
+/// @param id of that lease
+record ImagePull(
+    Containerd containerd,
+    String id,
+    ImageName name,
+    Registry registry,
+    InstantSource clock,
+    Consumer<String> progress) {
 
   private static final Logger LOG = LoggerFactory.getLogger(ImagePull.class);
 
@@ -43,33 +52,6 @@ final class ImagePull {
 
   private static final String REFERENCE = "containerd.io/gc.ref.content.0";
   private static final String SNAPSHOT = "containerd.io/gc.ref.snapshot." + Containerd.SNAPSHOTTER;
-
-  private final Containerd containerd;
-  private final String id;
-  private final ContentStore content;
-  private final ImageName name;
-  private final Registry registry;
-  private final InstantSource clock;
-  private final Consumer<String> progress;
-  private final Semaphore downloads = new Semaphore(DOWNLOADS_MAX, true);
-
-  /// @param containerd under a lease of the pull's own
-  /// @param id of that lease
-  ImagePull(
-      Containerd containerd,
-      String id,
-      ImageName name,
-      Registry registry,
-      InstantSource clock,
-      Consumer<String> progress) {
-    this.containerd = containerd;
-    this.id = id;
-    this.content = new ContentStore(containerd);
-    this.name = name;
-    this.registry = registry;
-    this.clock = clock;
-    this.progress = progress;
-  }
 
   /// Pulls and unpacks the image, and returns what its name stands for.
   Descriptor run() throws IOException {
@@ -93,9 +75,14 @@ final class ImagePull {
 
   private void store(RemoteImage.Document document, String label, String referent)
       throws IOException {
+    var content = new ContentStore(containerd);
     while (true) {
       try {
-        content.write(document.bytes().toByteArray(), Map.of(label, referent));
+        content.write(
+            document.descriptor(),
+            Map.of(label, referent),
+            offset -> document.bytes().substring((int) offset).newInput(),
+            _ -> {});
         return;
       } catch (ContainerdException e) {
         awaitOtherPull(e);
@@ -124,13 +111,14 @@ final class ImagePull {
     }
     var meter = new PullMeter(packed, first, clock, progress);
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var downloads = new Semaphore(DOWNLOADS_MAX, true);
       var loading = new ArrayList<Future<?>>();
       for (var i = first; i < packed.size(); i++) {
         var layer = i;
         loading.add(
             threads.submit(
                 () -> {
-                  download(packed.get(layer), count -> meter.loaded(layer, count));
+                  download(packed.get(layer), downloads, count -> meter.loaded(layer, count));
                   return layer;
                 }));
       }
@@ -169,10 +157,11 @@ final class ImagePull {
   }
 
   /// Loads a layer; a download that breaks off goes on where it was.
-  private void download(Descriptor layer, LongConsumer loaded)
+  private void download(Descriptor layer, Semaphore downloads, LongConsumer loaded)
       throws IOException, InterruptedException {
     downloads.acquire();
     try {
+      var content = new ContentStore(containerd);
       var furthest = 0L;
       var failures = 0;
       while (true) {

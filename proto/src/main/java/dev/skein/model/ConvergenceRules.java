@@ -77,9 +77,8 @@ public record ConvergenceRules(
       answer.setStableIn(Times.proto(left.isPositive() ? left : Duration.ZERO));
       return end(CONVERGENCE_STATE_VERIFYING, "");
     }
-    // An update that was rolled back has failed. That uses up the previous spec, which a change of
-    // a
-    // rollback's options does not.
+    // An update that was rolled back has failed. A rollback uses up the previous spec, while a
+    // change of a rollback's options keeps it.
     var update = service.getUpdateStatus();
     return update.getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
             && !request.getRollback()

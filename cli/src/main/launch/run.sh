@@ -54,4 +54,4 @@ fi
 export SKEIN_LAUNCHER="$self"
 set -f
 # shellcheck disable=SC2086 # Flags are words.
-exec "$java" "$cache" $flags -Dskein.terminal=$terminal -cp "$jars" dev.skein.cli.Main "$@"
+exec "$java" "$cache" $flags "-Djava.library.path=$target/native" -Dskein.terminal=$terminal -cp "$jars" dev.skein.cli.Main "$@"

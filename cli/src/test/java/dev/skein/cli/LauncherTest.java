@@ -116,7 +116,7 @@ class LauncherTest {
             "-XX:+ExitOnOutOfMemoryError",
             "--enable-native-access=ALL-UNNAMED",
             "-Djdk.serialFilter=")
-        .contains("/cli/target/lib/*")
+        .contains("/cli/target/lib/*", "-Djava.library.path=" + checkout + "/cli/target/native")
         .endsWith("dev.skein.cli.Main -H unix:///x daemon --x\n");
     assertThat(run(checkout.resolve("skein"), Map.of(), "whoami").output()).contains("-Xmx48m");
   }

@@ -16,7 +16,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.host.jvm.Carriers;
 import dev.skein.host.jvm.IdleMemory;
-import dev.skein.host.jvm.NativeLibraries;
 import dev.skein.host.process.Priority;
 import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
@@ -123,7 +122,6 @@ public final class DaemonCommand implements CommandProvider {
       return ExitCode.SUCCESS;
     }
     BoringSsl.install();
-    NativeLibraries.fallBackTo(dataRoot(context, arguments));
     context.interrupts().arm();
     Runnable die = () -> Runtime.getRuntime().halt(ExitCode.FAILURE);
     Thread.setDefaultUncaughtExceptionHandler(

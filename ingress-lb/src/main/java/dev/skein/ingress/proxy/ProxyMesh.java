@@ -198,7 +198,7 @@ public final class ProxyMesh implements IngressMesh {
 
   private static String noEpoll(PortKey port) {
     return "port %s cannot be served, because Netty's epoll library can't be loaded (%s); it needs"
-        .concat(" x86-64 or ARM64, and a /tmp or data root that is not mounted noexec")
+        .concat(" x86-64 or ARM64")
         .formatted(port, Epoll.unavailabilityCause());
   }
 

@@ -16,9 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -110,15 +108,6 @@ public final class LocalCluster implements AutoCloseable {
           return false;
         });
     return leaders.getFirst();
-  }
-
-  /// Node names by id.
-  public Map<String, String> names() throws IOException {
-    var names = new HashMap<String, String>();
-    for (var node : listNodes()) {
-      names.put(Json.text(node, "ID"), Json.text(node, "Description.Hostname"));
-    }
-    return names;
   }
 
   private JsonArray listNodes() throws IOException {

@@ -60,7 +60,7 @@ public final class FailoverBench {
     Figures.print("load at the end", Figures.load());
   }
 
-  private void writes(int kills) throws IOException, InterruptedException {
+  private void writes(int kills) throws IOException {
     var times = new ArrayList<Double>();
     for (var i = 0; i < kills; i++) {
       var leader = cluster.leader();
@@ -80,7 +80,7 @@ public final class FailoverBench {
     Figures.printTimes("leader killed to next acknowledged write", times);
   }
 
-  private void allManagers(String launcher, int kills) throws IOException, InterruptedException {
+  private void allManagers(String launcher, int kills) throws IOException {
     var times = new ArrayList<Double>();
     for (var i = 0; i < kills; i++) {
       for (var manager : cluster.managers()) {
@@ -100,7 +100,7 @@ public final class FailoverBench {
     Figures.printTimes("all managers started to next acknowledged write", times);
   }
 
-  private void write(EngineClient client) throws IOException, InterruptedException {
+  private void write(EngineClient client) throws IOException {
     LocalCluster.await(
         "no write is acknowledged",
         TRY_AGAIN_MS,
@@ -115,7 +115,7 @@ public final class FailoverBench {
         });
   }
 
-  private void replicas(int kills, boolean leader) throws IOException, InterruptedException {
+  private void replicas(int kills, boolean leader) throws IOException {
     var times = new ArrayList<Double>();
     for (var i = 0; i < kills; i++) {
       var leading = cluster.leader();
@@ -124,12 +124,7 @@ public final class FailoverBench {
       try (var client = other.client()) {
         client.post("/services/create", ProcessService.sleeping(SERVICE, REPLICAS).spec());
         LocalCluster.await("the replicas do not start", () -> runningOn(client).size() == REPLICAS);
-        var id =
-            cluster.names().entrySet().stream()
-                .filter(entry -> entry.getValue().equals(victim.name()))
-                .findFirst()
-                .orElseThrow()
-                .getKey();
+        var id = Json.text(client.object("/nodes", victim.name()), "ID");
         if (!runningOn(client).contains(id)) {
           throw new IOException("no replica runs on " + victim.name());
         }
@@ -170,20 +165,12 @@ public final class FailoverBench {
 
   /// The nodes of replicas that are running and desired to run.
   private static List<String> runningOn(EngineClient client) throws IOException {
-    var nodes = new ArrayList<String>();
-    try {
-      for (var task : client.list(Query.of("/tasks").filter("service", SERVICE))) {
-        if (Json.text(task, "Status.State").equals("running")
-            && Json.text(task, "DesiredState").equals("running")) {
-          nodes.add(Json.text(task, "NodeID"));
-        }
-      }
-    } catch (ApiException e) {
-      if (e.status() != 404) {
-        throw e;
-      }
-    }
-    return nodes;
+    var query = Query.of("/tasks").filter("service", SERVICE);
+    return ApiException.unlessMissing(() -> client.list(query).asList()).orElse(List.of()).stream()
+        .filter(task -> Json.text(task, "Status.State").equals("running"))
+        .filter(task -> Json.text(task, "DesiredState").equals("running"))
+        .map(task -> Json.text(task, "NodeID"))
+        .toList();
   }
 
   private static double millisSince(long start) {

@@ -9,7 +9,6 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.net.SocketException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -61,20 +60,11 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   @Override
   public Attachment attach(AttachRequest request) throws NetworkRejection {
-    return attach(request.id(), request.ports(), request.keepTargets());
-  }
-
-  Attachment attach(String taskId, List<PortConfig> ports) throws NetworkRejection {
-    return attach(taskId, ports, false);
-  }
-
-  Attachment attach(String taskId, List<PortConfig> ports, boolean keepTargets)
-      throws NetworkRejection {
     return new Attachment(
-        everyAddress && ports.stream().anyMatch(HostTaskNetwork::isHost)
+        everyAddress && request.ports().stream().anyMatch(HostTaskNetwork::isHost)
             ? EVERY_ADDRESS
             : address.getHostAddress(),
-        assign(taskId, ports, keepTargets, false));
+        assign(request.id(), request.ports(), request.keepTargets(), false));
   }
 
   /// Assigns the ports that lead into a task's namespace. There one target may have several.
@@ -156,13 +146,8 @@ public final class HostTaskNetwork implements TaskNetwork {
         requireAddress();
       }
       throw new NetworkRejection(
-          "task "
-              + taskId
-              + " cannot have port "
-              + name(port, number)
-              + " of this node: "
-              + reason
-              + "; publish another port or end what uses it");
+          "task %s cannot have port %s of this node: %s; publish another port or end what uses it"
+              .formatted(taskId, name(port, number), reason));
     }
     return number;
   }
@@ -237,22 +222,14 @@ public final class HostTaskNetwork implements TaskNetwork {
   private static void bind(Protocol protocol, InetSocketAddress at) throws IOException {
     if (protocol == Protocol.PROTOCOL_SCTP) {
       Sctp.requireFree(at.getPort());
-      return;
-    }
-    if (protocol == Protocol.PROTOCOL_UDP) {
-      bindDatagram(at);
-      return;
-    }
-    try (var socket = new ServerSocket()) {
-      // Lingering connections of an earlier task don't block the next listener.
-      socket.setReuseAddress(true);
-      socket.bind(at);
-    }
-  }
-
-  private static void bindDatagram(InetSocketAddress at) throws SocketException {
-    try (var socket = new DatagramSocket(null)) {
-      socket.bind(at);
+    } else if (protocol == Protocol.PROTOCOL_UDP) {
+      new DatagramSocket(at).close();
+    } else {
+      try (var socket = new ServerSocket()) {
+        // Lingering connections of an earlier task don't block the next listener.
+        socket.setReuseAddress(true);
+        socket.bind(at);
+      }
     }
   }
 }

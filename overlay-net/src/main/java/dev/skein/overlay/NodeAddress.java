@@ -74,7 +74,8 @@ public final class NodeAddress {
     var found = new ArrayList<InetAddress>();
     var names = new ArrayList<String>();
     for (var candidate : interfaces.get()) {
-      for (var address : preferred(candidate)) {
+      var reachable = candidate.addresses().stream().filter(a -> !a.isLoopbackAddress()).toList();
+      for (var address : preferIpv4(reachable)) {
         found.add(address);
         names.add(candidate.name());
       }
@@ -84,26 +85,16 @@ public final class NodeAddress {
           "could not find the system's IP address - specify one with " + FLAG);
     }
     if (found.size() > 1) {
-      var sameInterface = names.get(0).equals(names.get(1));
+      var first = found.get(0).getHostAddress();
+      var second = found.get(1).getHostAddress();
+      var where =
+          names.get(0).equals(names.get(1))
+              ? "interface %s (%s and %s)".formatted(names.get(0), first, second)
+              : "different interfaces (%s on %s and %s on %s)"
+                  .formatted(first, names.get(0), second, names.get(1));
       throw new IllegalArgumentException(
           "could not choose an IP address to advertise since this system has multiple addresses on "
-              + (sameInterface
-                  ? "interface "
-                      + names.get(0)
-                      + " ("
-                      + text(found.get(0))
-                      + " and "
-                      + text(found.get(1))
-                      + ")"
-                  : "different interfaces ("
-                      + text(found.get(0))
-                      + " on "
-                      + names.get(0)
-                      + " and "
-                      + text(found.get(1))
-                      + " on "
-                      + names.get(1)
-                      + ")")
+              + where
               + " - specify one with "
               + FLAG);
     }
@@ -114,7 +105,9 @@ public final class NodeAddress {
   public String describeAll() {
     var found = new ArrayList<String>();
     for (var candidate : interfaces.get()) {
-      candidate.addresses().forEach(a -> found.add(text(a) + " (" + candidate.name() + ")"));
+      for (var address : candidate.addresses()) {
+        found.add(address.getHostAddress() + " (" + candidate.name() + ")");
+      }
     }
     return found.isEmpty() ? "no address that is up" : String.join(", ", found);
   }
@@ -127,10 +120,9 @@ public final class NodeAddress {
     return found;
   }
 
-  private static List<InetAddress> preferred(Interface candidate) {
-    var usable = candidate.addresses().stream().filter(a -> !a.isLoopbackAddress()).toList();
-    var ipv4 = usable.stream().filter(Inet4Address.class::isInstance).toList();
-    return ipv4.isEmpty() ? usable : ipv4;
+  private static List<InetAddress> preferIpv4(List<InetAddress> all) {
+    var ipv4 = all.stream().filter(Inet4Address.class::isInstance).toList();
+    return ipv4.isEmpty() ? all : ipv4;
   }
 
   private InetAddress ofInterface(String name, String text) {
@@ -145,22 +137,15 @@ public final class NodeAddress {
               + name
               + "\" that is up");
     }
-    var all = named.get().addresses();
-    var ipv4 = all.stream().filter(Inet4Address.class::isInstance).toList();
-    var choices = ipv4.isEmpty() ? all : ipv4;
+    var choices = preferIpv4(named.get().addresses());
     if (choices.isEmpty()) {
       throw new IllegalArgumentException("interface " + name + " has no usable IP address");
     }
     if (choices.size() > 1) {
       throw new IllegalArgumentException(
-          "interface "
-              + name
-              + " has more than one IP address ("
-              + text(choices.get(0))
-              + " and "
-              + text(choices.get(1))
-              + ") - specify one with "
-              + FLAG);
+          "interface %s has more than one IP address (%s and %s) - specify one with %s"
+              .formatted(
+                  name, choices.get(0).getHostAddress(), choices.get(1).getHostAddress(), FLAG));
     }
     return choices.getFirst();
   }
@@ -181,10 +166,6 @@ public final class NodeAddress {
           "invalid port \"" + digits + "\" in address \"" + text + "\": use 1 to 65535");
     }
     return port;
-  }
-
-  private static String text(InetAddress address) {
-    return address.getHostAddress().replaceFirst("%.*", "");
   }
 
   private static List<Interface> systemInterfaces(boolean onlyUp) {

@@ -44,6 +44,18 @@ class HostTaskNetworkTest {
         .build();
   }
 
+  private static Attachment attach(HostTaskNetwork to, String id, List<PortConfig> ports)
+      throws NetworkRejection {
+    return attach(to, id, ports, false);
+  }
+
+  private static Attachment attach(
+      HostTaskNetwork to, String id, List<PortConfig> ports, boolean keepTargets)
+      throws NetworkRejection {
+    return to.attach(
+        new AttachRequest(id, AttachRequest.Mode.HOST, List.of(), ports, keepTargets, List.of()));
+  }
+
   private static int portOf(Attachment attachment) {
     return attachment.ports().getFirst().getPublishedPort();
   }
@@ -51,7 +63,7 @@ class HostTaskNetworkTest {
   /// Free on all addresses, and none that the system gives away by itself.
   private int freePort() throws Exception {
     var anywhere = new HostTaskNetwork(address, true, new Random(2), port -> false);
-    return portOf(anywhere.attach("x", List.of(host(80, Protocol.PROTOCOL_TCP, 0))));
+    return portOf(attach(anywhere, "x", List.of(host(80, Protocol.PROTOCOL_TCP, 0))));
   }
 
   @Test
@@ -67,8 +79,9 @@ class HostTaskNetworkTest {
 
   @Test
   void aHostPortWithoutANumberIsAFreeOneOfTheNode() throws Exception {
-    var one = network.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
-    var other = network.attach("b", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
+    var one = attach(network, "a", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
+    var other =
+        attach(network, "b", List.of(host(80, Protocol.PROTOCOL_TCP, 0))).ports().getFirst();
     assertThat(one.getPublishedPort())
         .isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT)
         .isNotEqualTo(other.getPublishedPort());
@@ -78,7 +91,8 @@ class HostTaskNetworkTest {
   @Test
   void aTaskIsToldItsPorts() throws Exception {
     var attachment =
-        network.attach(
+        attach(
+            network,
             "a",
             List.of(
                 ingress(80, Protocol.PROTOCOL_TCP),
@@ -106,37 +120,37 @@ class HostTaskNetworkTest {
     // Every search starts at the same place.
     var stubborn = new HostTaskNetwork(address, false, () -> 0L, port -> false);
     for (var i = 0; i < 50; i++) {
-      seen.add(portOf(stubborn.attach("t" + i, List.of(ingress(80, Protocol.PROTOCOL_TCP)))));
+      seen.add(portOf(attach(stubborn, "t" + i, List.of(ingress(80, Protocol.PROTOCOL_TCP)))));
     }
     assertThat(seen).hasSize(50);
     stubborn.detach("t0");
-    var again = portOf(stubborn.attach("u", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
+    var again = portOf(attach(stubborn, "u", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
     assertThat(again).isEqualTo(seen.stream().min(Integer::compare).orElseThrow());
   }
 
   @Test
   void adoptedAndPublishedPortsAreNotAssigned() throws Exception {
-    var first = network(7).attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP)));
+    var first = attach(network(7), "a", List.of(ingress(80, Protocol.PROTOCOL_TCP)));
     var port = portOf(first);
 
     var next = network(7);
     next.adopt("a", first.ports());
-    assertThat(portOf(next.attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+    assertThat(portOf(attach(next, "b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
         .isEqualTo(port + 1);
 
     var published = new HostTaskNetwork(address, false, new Random(7), p -> p == port);
-    assertThat(portOf(published.attach("c", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+    assertThat(portOf(attach(published, "c", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
         .isEqualTo(port + 1);
   }
 
   @Test
   void boundPortsAreNotAssigned() throws Exception {
-    var port = portOf(network(3).attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
+    var port = portOf(attach(network(3), "a", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
     try (var onNode = new ServerSocket();
         var onAll = new ServerSocket()) {
       onNode.bind(new InetSocketAddress(address, port));
       onAll.bind(new InetSocketAddress(port + 1));
-      assertThat(portOf(network(3).attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+      assertThat(portOf(attach(network(3), "b", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
           .isEqualTo(port + 2);
     }
   }
@@ -144,44 +158,44 @@ class HostTaskNetworkTest {
   @Test
   void aHostPortIsThePublishedOneOrRefused() throws Exception {
     var port = freePort();
-    var attachment = network.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port)));
+    var attachment = attach(network, "a", List.of(host(80, Protocol.PROTOCOL_TCP, port)));
     assertThat(attachment.environment())
         .containsEntry("SKEIN_PORT_80", port + "")
         .containsEntry("PORT", port + "");
-    assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
+    assertThatThrownBy(() -> attach(network, "b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
         .isInstanceOf(NetworkRejection.class)
         .hasMessage("port " + port + "/tcp of this node is in use by task a");
     network.detach("a");
 
     try (var socket = new ServerSocket()) {
       socket.bind(new InetSocketAddress(address, port));
-      assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
+      assertThatThrownBy(() -> attach(network, "b", List.of(host(81, Protocol.PROTOCOL_TCP, port))))
           .isInstanceOf(NetworkRejection.class)
           .hasMessageContaining("port " + port + "/tcp")
           .hasMessageContaining("publish another port");
     }
     try (var socket = new DatagramSocket(null)) {
       socket.bind(new InetSocketAddress(address, port));
-      assertThatThrownBy(() -> network.attach("b", List.of(host(81, Protocol.PROTOCOL_UDP, port))))
+      assertThatThrownBy(() -> attach(network, "b", List.of(host(81, Protocol.PROTOCOL_UDP, port))))
           .isInstanceOf(NetworkRejection.class)
           .hasMessageContaining(port + "/udp");
     }
     // A refused request leaves nothing behind.
-    network.attach("b", List.of(host(81, Protocol.PROTOCOL_TCP, port)));
+    attach(network, "b", List.of(host(81, Protocol.PROTOCOL_TCP, port)));
   }
 
   @Test
   void aHostPortIsForAllAddressesWhenTheMachineHasNoOtherNode() throws Exception {
     var alone = new HostTaskNetwork(address, true, new Random(1), port -> false);
     var port = freePort();
-    assertThat(alone.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port))).environment())
+    assertThat(attach(alone, "a", List.of(host(80, Protocol.PROTOCOL_TCP, port))).environment())
         .containsEntry("SKEIN_ADDR", "0.0.0.0");
-    assertThat(alone.attach("b", List.of(ingress(80, Protocol.PROTOCOL_TCP))).environment())
+    assertThat(attach(alone, "b", List.of(ingress(80, Protocol.PROTOCOL_TCP))).environment())
         .containsEntry("SKEIN_ADDR", "127.83.1.1");
     alone.detach("a");
     try (var elsewhere = new ServerSocket(port, 1, InetAddress.ofLiteral("127.0.0.1"))) {
       assertThat(elsewhere.isBound()).isTrue();
-      assertThatThrownBy(() -> alone.attach("a", List.of(host(80, Protocol.PROTOCOL_TCP, port))))
+      assertThatThrownBy(() -> attach(alone, "a", List.of(host(80, Protocol.PROTOCOL_TCP, port))))
           .isInstanceOf(NetworkRejection.class)
           .hasMessageContaining("port " + port + "/tcp");
     }
@@ -190,7 +204,7 @@ class HostTaskNetworkTest {
   @Test
   void whenAllPortsAreTakenTheTaskIsRefused() {
     var full = new HostTaskNetwork(address, false, new Random(1), port -> true);
-    assertThatThrownBy(() -> full.attach("a", List.of(ingress(80, Protocol.PROTOCOL_TCP))))
+    assertThatThrownBy(() -> attach(full, "a", List.of(ingress(80, Protocol.PROTOCOL_TCP))))
         .isInstanceOf(NetworkRejection.class)
         .hasMessage("no port between 20000 and 29999 is free on this node");
   }
@@ -198,16 +212,16 @@ class HostTaskNetworkTest {
   @Test
   void whoeverMayNotListenWhereItIsToldGetsItsTargetPortIfItIsFree() throws Exception {
     var port = ingress(freePort(), Protocol.PROTOCOL_TCP);
-    var first = network.attach("a", List.of(port), true);
+    var first = attach(network, "a", List.of(port), true);
     assertThat(portOf(first)).isEqualTo(port.getTargetPort());
-    assertThat(portOf(network.attach("b", List.of(port), true)))
+    assertThat(portOf(attach(network, "b", List.of(port), true)))
         .isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT);
   }
 
   @Test
   void aTargetThatIsPublishedTwiceIsOnePort() throws Exception {
     var web = ingress(80, Protocol.PROTOCOL_TCP);
-    assertThat(network.attach("a", List.of(web, web)).ports()).hasSize(1);
+    assertThat(attach(network, "a", List.of(web, web)).ports()).hasSize(1);
   }
 
   @Test
@@ -216,7 +230,7 @@ class HostTaskNetworkTest {
         new HostTaskNetwork(InetAddress.ofLiteral("192.0.2.77"), false, new Random(1), _ -> false);
     for (var port :
         List.of(ingress(80, Protocol.PROTOCOL_TCP), host(80, Protocol.PROTOCOL_TCP, 8080))) {
-      assertThatThrownBy(() -> moved.attach("t1", List.of(port)))
+      assertThatThrownBy(() -> attach(moved, "t1", List.of(port)))
           .hasMessageContaining("cannot listen on this node's advertised address 192.0.2.77");
     }
   }

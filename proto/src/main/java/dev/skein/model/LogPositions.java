@@ -3,6 +3,7 @@ package dev.skein.model;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.LogStream;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -48,18 +49,15 @@ public final class LogPositions {
 
   /// The positions of some tasks.
   public synchronized List<LogPosition> of(Predicate<String> taskIds) {
-    return offsets.entrySet().stream()
-        .filter(task -> taskIds.test(task.getKey()))
-        .flatMap(
-            task ->
-                task.getValue().entrySet().stream()
-                    .map(
-                        stream ->
-                            LogPosition.newBuilder()
-                                .setTaskId(task.getKey())
-                                .setStream(stream.getKey())
-                                .setOffset(stream.getValue())
-                                .build()))
-        .toList();
+    var positions = new ArrayList<LogPosition>();
+    for (var task : offsets.entrySet()) {
+      if (taskIds.test(task.getKey())) {
+        var position = LogPosition.newBuilder().setTaskId(task.getKey());
+        for (var stream : task.getValue().entrySet()) {
+          positions.add(position.setStream(stream.getKey()).setOffset(stream.getValue()).build());
+        }
+      }
+    }
+    return positions;
   }
 }

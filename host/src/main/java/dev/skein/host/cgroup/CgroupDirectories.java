@@ -96,18 +96,7 @@ final class CgroupDirectories {
   /// Removes the cgroup and all below it.
   static void remove(Path cgroup) throws IOException {
     for (var directory : leavesFirst(cgroup)) {
-      var removed =
-          Awaiting.until(
-              REMOVE_LIMIT,
-              () -> {
-                try {
-                  Files.deleteIfExists(directory);
-                  return true;
-                } catch (FileSystemException e) {
-                  return false;
-                }
-              });
-      if (!removed) {
+      if (!Awaiting.until(REMOVE_LIMIT, () -> tryRemove(directory))) {
         throw new IOException(
             "cannot remove the cgroup "
                 + directory
@@ -120,12 +109,19 @@ final class CgroupDirectories {
   /// Removes the cgroup and all below it, as far as they are empty.
   static void removeTree(Path cgroup) throws IOException {
     for (var directory : leavesFirst(cgroup)) {
-      try {
-        Files.deleteIfExists(directory);
-      } catch (FileSystemException e) {
+      if (!tryRemove(directory)) {
         // A new process joined, or a dead one was not reaped yet.
         return;
       }
+    }
+  }
+
+  private static boolean tryRemove(Path cgroup) throws IOException {
+    try {
+      Files.deleteIfExists(cgroup);
+      return true;
+    } catch (FileSystemException e) {
+      return false;
     }
   }
 
@@ -140,9 +136,7 @@ final class CgroupDirectories {
     for (var cgroup = mount.resolve(group);
         !cgroup.equals(mount);
         cgroup = Objects.requireNonNull(cgroup.getParent())) {
-      try {
-        Files.deleteIfExists(cgroup);
-      } catch (FileSystemException e) {
+      if (!tryRemove(cgroup)) {
         // Another task or daemon has its cgroups here.
         return;
       }

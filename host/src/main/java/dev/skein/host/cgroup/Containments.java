@@ -4,11 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /// Chooses how to contain tasks on this machine.
 ///
@@ -56,14 +54,11 @@ public final class Containments {
 
   /// Covers all hierarchies: a container has a cgroup in each, a process only where it needs one.
   private static void sweep(List<String> mounts) throws IOException {
-    var tops = new LinkedHashSet<Path>();
-    for (var line : mounts) {
-      var mount = Mount.parse(line);
-      if (mount != null && (mount.type.equals("cgroup") || mount.type.equals("cgroup2"))) {
-        tops.add(mount.point.resolve(TOP));
-      }
-    }
-    CgroupClaim.sweep(List.copyOf(tops));
+    CgroupClaim.sweep(
+        Mount.all(mounts, "cgroup", "cgroup2").stream()
+            .map(mount -> mount.point.resolve(TOP))
+            .distinct()
+            .toList());
   }
 
   /// Containment without cgroups; `reason` says why.
@@ -82,13 +77,8 @@ public final class Containments {
   /// The mount points of the version 1 controllers that tasks may need.
   private static Map<String, Path> controllers(List<String> mounts) {
     var controllers = new HashMap<String, Path>();
-    for (var line : mounts) {
-      var mount = Mount.parse(line);
-      if (mount != null && mount.type.equals("cgroup")) {
-        for (var option : mount.options) {
-          controllers.putIfAbsent(option, mount.point);
-        }
-      }
+    for (var mount : Mount.all(mounts, "cgroup")) {
+      mount.options.forEach(option -> controllers.putIfAbsent(option, mount.point));
     }
     controllers.keySet().retainAll(List.of(CgroupV1.FREEZER, "cpuacct", "cpu", "memory", "pids"));
     return controllers;
@@ -96,30 +86,22 @@ public final class Containments {
 
   /// Containment by version 2, when it is mounted.
   static Optional<Containment> v2(List<String> mounts, String daemonId) throws IOException {
-    var mount = unified(mounts);
-    return mount.isPresent()
-        ? Optional.of(new CgroupV2(mount.get(), TOP + "/" + daemonId))
-        : Optional.empty();
-  }
-
-  private static Optional<Path> unified(List<String> mounts) {
-    for (var line : mounts) {
-      var mount = Mount.parse(line);
-      if (mount != null && mount.type.equals("cgroup2")) {
-        return Optional.of(mount.point);
-      }
-    }
-    return Optional.empty();
+    var unified = Mount.all(mounts, "cgroup2");
+    return unified.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new CgroupV2(unified.getFirst().point, TOP + "/" + daemonId));
   }
 
   /// One line of `/proc/self/mounts`.
-  private record Mount(Path point, String type, List<String> options) {
+  private record Mount(Path point, List<String> options) {
 
-    static @Nullable Mount parse(String line) {
-      var fields = line.split(" ", -1);
-      return fields.length < 4
-          ? null
-          : new Mount(Path.of(fields[1]), fields[2], List.of(fields[3].split(",", -1)));
+    /// The mounts with one of these types of file system.
+    static List<Mount> all(List<String> lines, String... types) {
+      return lines.stream()
+          .map(line -> line.split(" ", -1))
+          .filter(fields -> fields.length >= 4 && List.of(types).contains(fields[2]))
+          .map(fields -> new Mount(Path.of(fields[1]), List.of(fields[3].split(",", -1))))
+          .toList();
     }
   }
 }

@@ -115,15 +115,20 @@ final class SessionTree implements Containment {
     }
     // Parents change while /proc is read, so the data may contain a cycle.
     known.put(process.pid(), Optional.empty());
-    var ours = Containment.mark(daemonId, "");
     var task =
-        ProcFs.variable(process.pid(), MARK_NAME)
-            .filter(mark -> mark.startsWith(ours))
-            .map(mark -> mark.substring(ours.length()))
+        markedTask(process)
             .or(() -> taskOf(all.get(process.session()), all, known))
             .or(() -> taskOf(all.get(process.parent()), all, known));
     known.put(process.pid(), task);
     return task;
+  }
+
+  /// The task of this daemon that the process's environment names.
+  private Optional<String> markedTask(ProcessStat process) {
+    var ours = Containment.mark(daemonId, "");
+    return ProcFs.variable(process.pid(), MARK_NAME)
+        .filter(mark -> mark.startsWith(ours))
+        .map(mark -> mark.substring(ours.length()));
   }
 
   @Override
@@ -143,15 +148,12 @@ final class SessionTree implements Containment {
 
   @Override
   public Traces traces() throws IOException {
-    var ours = Containment.mark(daemonId, "");
     var ids = new HashSet<String>();
     var sessions = new HashSet<Long>();
     for (var process : ProcFs.processes()) {
       if (process.alive()) {
         sessions.add(process.session());
-        ProcFs.variable(process.pid(), MARK_NAME)
-            .filter(mark -> mark.startsWith(ours))
-            .ifPresent(mark -> ids.add(mark.substring(ours.length())));
+        markedTask(process).ifPresent(ids::add);
       }
     }
     return new Traces(ids, sessions);
@@ -169,9 +171,9 @@ final class SessionTree implements Containment {
       if (stat.isPresent()) {
         ticks += stat.get().cpuTicks();
         pages += stat.get().residentPages();
-        var disk = ProcFs.diskTraffic(pid);
-        read += disk.readBytes();
-        written += disk.writtenBytes();
+        var disk = ProcFs.fields(pid, "io");
+        read += Long.parseLong(disk.getOrDefault("read_bytes", "0"));
+        written += Long.parseLong(disk.getOrDefault("write_bytes", "0"));
       }
     }
     return new TaskUsage(

@@ -80,10 +80,6 @@ final class Unwinding {
 
   /// A field of the process's status; 0 when the process is gone.
   private static String status(ProcessStat process, String field) {
-    return ProcFs.table(process.pid() + "/status").stream()
-        .filter(line -> line.startsWith(field + ":"))
-        .map(line -> line.substring(field.length() + 1).strip())
-        .findFirst()
-        .orElse("0");
+    return ProcFs.fields(process.pid(), "status").getOrDefault(field, "0");
   }
 }

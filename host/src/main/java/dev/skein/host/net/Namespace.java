@@ -2,6 +2,8 @@ package dev.skein.host.net;
 
 import dev.skein.host.process.Programs;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -22,6 +24,8 @@ public record Namespace(Path file) {
   /// The namespace of this process.
   public static final Namespace HOST =
       new Namespace(Path.of("/proc/" + ProcessHandle.current().pid() + "/ns/net"));
+
+  private static final int ETHERNET_MTU = 1500;
 
   /// Work for [Namespace#call].
   @FunctionalInterface
@@ -98,6 +102,25 @@ public record Namespace(Path file) {
         .toList();
   }
 
+  /// The MTU of the link with an address, but no more than Ethernet's: jumbo frames rarely reach
+  /// every node.
+  public int mtu(InetAddress address) throws IOException {
+    return call(
+        () -> {
+          var link = NetworkInterface.getByInetAddress(address);
+          return link == null ? ETHERNET_MTU : Math.min(ETHERNET_MTU, link.getMTU());
+        });
+  }
+
+  /// Reads a kernel parameter.
+  public String setting(String name) throws IOException {
+    return call(() -> Files.readAllLines(parameter(name)).getFirst());
+  }
+
+  private static Path parameter(String name) {
+    return Path.of("/proc/sys", name.replace('.', '/'));
+  }
+
   /// Sets a kernel parameter such as `net.ipv4.ip_forward`, if the kernel has it.
   public void sysctl(String name, String value) throws IOException {
     sysctl(Map.of(name, value));
@@ -108,7 +131,7 @@ public record Namespace(Path file) {
     call(
         () -> {
           for (var entry : values.entrySet()) {
-            var parameter = Path.of("/proc/sys", entry.getKey().replace('.', '/'));
+            var parameter = parameter(entry.getKey());
             if (Files.exists(parameter)
                 && !Files.readAllLines(parameter).equals(List.of(entry.getValue()))) {
               Files.writeString(parameter, entry.getValue());

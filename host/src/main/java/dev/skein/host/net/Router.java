@@ -1,8 +1,6 @@
 package dev.skein.host.net;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 
 /// Makes a host forward IPv4 for tasks and the mesh, without making it a router for its neighbours.
 /// Thread-safe.
@@ -12,7 +10,7 @@ import java.nio.file.Path;
 /// routed traffic. If another program writes 1, before or after Skein, the host routes freely.
 public final class Router {
 
-  private static final Path SETTING = Path.of("/proc/sys/net/ipv4/ip_forward");
+  private static final String SETTING = "net.ipv4.ip_forward";
   private static final String OFF = "0";
   private static final String OURS = "2";
   private static final String TABLE = "table ip skein_forward";
@@ -37,7 +35,7 @@ public final class Router {
 
   /// Turns forwarding on; cheap if it is. Call it after making the link that needs it.
   public static synchronized void require(Namespace host) throws IOException {
-    if (setting(host).equals(OFF)) {
+    if (host.setting(SETTING).equals(OFF)) {
       turnOn(host);
     }
   }
@@ -45,7 +43,7 @@ public final class Router {
   /// Like [#require], and restores the table, or removes it if somebody wants a router now.
   public static synchronized void repair(Namespace host) throws IOException {
     var guarded = isGuarded(host);
-    var setting = setting(host);
+    var setting = host.setting(SETTING);
     if (setting.equals(OFF) || (setting.equals(OURS) && !guarded)) {
       turnOn(host);
     } else if (!setting.equals(OURS) && guarded) {
@@ -58,9 +56,9 @@ public final class Router {
     if (isNeeded(host)) {
       return;
     }
-    var ours = setting(host).equals(OURS);
+    var ours = host.setting(SETTING).equals(OURS);
     if (ours) {
-      set(host, OFF);
+      host.sysctl(SETTING, OFF);
     }
     host.nft(NO_GUARD);
     // Another daemon may have made a link meanwhile.
@@ -71,7 +69,7 @@ public final class Router {
 
   private static void turnOn(Namespace host) throws IOException {
     host.nft(NO_GUARD + TABLE + " " + GUARD);
-    set(host, OURS);
+    host.sysctl(SETTING, OURS);
   }
 
   private static boolean isNeeded(Namespace host) throws IOException {
@@ -85,13 +83,5 @@ public final class Router {
       // The table is gone. Any other cause makes the next write fail too.
       return false;
     }
-  }
-
-  private static String setting(Namespace host) throws IOException {
-    return host.call(() -> Files.readAllLines(SETTING).getFirst());
-  }
-
-  private static void set(Namespace host, String value) throws IOException {
-    host.call(() -> Files.writeString(SETTING, value));
   }
 }

@@ -8,25 +8,22 @@ public record MemoryUse(long pid) {
 
   /// The memory that no file backs, so that the kernel can't drop it.
   public long anonymousBytes() {
-    return bytes("status", "RssAnon:");
+    return bytes("status", "RssAnon");
   }
 
   /// The proportional set size: all pages in memory, each divided among the processes that map it.
   /// The kernel walks the page tables for it, which takes milliseconds.
   public long proportionalBytes() {
-    return bytes("smaps_rollup", "Pss:");
+    return bytes("smaps_rollup", "Pss");
   }
 
   /// All pages in memory. Pages of files count in full, however many processes share them.
   public long residentBytes() {
-    return bytes("status", "VmRSS:");
+    return bytes("status", "VmRSS");
   }
 
   private long bytes(String file, String field) {
-    return ProcFs.table(pid + "/" + file).stream()
-        .filter(line -> line.startsWith(field))
-        .mapToLong(kibibytes -> Long.parseLong(kibibytes.replaceAll("\\D", "")) << 10)
-        .findFirst()
-        .orElse(0);
+    var kibibytes = ProcFs.fields(pid, file).getOrDefault(field, "0");
+    return Long.parseLong(kibibytes.replaceAll("\\D", "")) << 10;
   }
 }

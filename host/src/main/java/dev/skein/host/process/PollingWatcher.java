@@ -3,9 +3,8 @@ package dev.skein.host.process;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 
 /// Watches by reading `/proc` every [#PERIOD_MILLIS] while there are processes to watch, on systems
 /// without `pidfd_open`.
@@ -14,8 +13,7 @@ public final class PollingWatcher implements ProcessWatcher {
   /// The longest delay until an exit is noticed.
   public static final long PERIOD_MILLIS = 50;
 
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition changed = lock.newCondition();
+  private final Semaphore changed = new Semaphore(0);
   private final Map<ProcessId, Runnable> watched = new ConcurrentHashMap<>();
   private final Thread thread;
   private volatile boolean closed;
@@ -28,7 +26,7 @@ public final class PollingWatcher implements ProcessWatcher {
   @Override
   public void watch(ProcessId id, Runnable onGone) {
     watched.put(id, onGone);
-    wake();
+    changed.release();
   }
 
   @Override
@@ -39,20 +37,11 @@ public final class PollingWatcher implements ProcessWatcher {
   @Override
   public void close() {
     closed = true;
-    wake();
+    changed.release();
     try {
       thread.join();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    }
-  }
-
-  private void wake() {
-    lock.lock();
-    try {
-      changed.signalAll();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -66,20 +55,15 @@ public final class PollingWatcher implements ProcessWatcher {
           }
         }
       }
-      lock.lock();
       try {
-        if (closed) {
-          return;
-        }
         if (watched.isEmpty()) {
-          changed.await();
+          changed.acquire();
         } else {
-          changed.awaitNanos(TimeUnit.MILLISECONDS.toNanos(PERIOD_MILLIS));
+          var _ = changed.tryAcquire(PERIOD_MILLIS, TimeUnit.MILLISECONDS);
         }
+        changed.drainPermits();
       } catch (InterruptedException e) {
         return;
-      } finally {
-        lock.unlock();
       }
     }
   }

@@ -7,7 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /// Reads `/proc`. A process may end between any two reads, so results may be empty.
@@ -41,27 +43,17 @@ public final class ProcFs {
     }
   }
 
-  /// The disk traffic of a process.
-  public record DiskTraffic(long readBytes, long writtenBytes) {
-    private static final DiskTraffic NONE = new DiskTraffic(0, 0);
-  }
-
-  /// The disk traffic of a process so far; 0 when it has ended or this process may not read it.
-  public static DiskTraffic diskTraffic(long pid) {
-    try {
-      var read = 0L;
-      var written = 0L;
-      for (var line : Files.readAllLines(PROC.resolve(pid + "/io"))) {
-        if (line.startsWith("read_bytes: ")) {
-          read = Long.parseLong(line.substring("read_bytes: ".length()));
-        } else if (line.startsWith("write_bytes: ")) {
-          written = Long.parseLong(line.substring("write_bytes: ".length()));
-        }
+  /// The `name: value` lines of a process's file, such as `status` or `io`; none when the process
+  /// has ended or this process may not read the file.
+  public static Map<String, String> fields(long pid, String file) {
+    var fields = new HashMap<String, String>();
+    for (var line : table(pid + "/" + file)) {
+      var parts = line.split(":", 2);
+      if (parts.length == 2) {
+        fields.putIfAbsent(parts[0], parts[1].strip());
       }
-      return new DiskTraffic(read, written);
-    } catch (IOException e) {
-      return DiskTraffic.NONE;
     }
+    return fields;
   }
 
   /// The lines of a kernel table, for example `net/dev`; empty when it does not exist.
@@ -105,11 +97,6 @@ public final class ProcFs {
         .filter(entry -> entry.startsWith(assignment))
         .map(entry -> entry.substring(assignment.length()))
         .findFirst();
-  }
-
-  /// Whether this is one of the process's arguments.
-  public static boolean hasArgument(long pid, String argument) {
-    return arguments(pid).contains(argument);
   }
 
   /// The process's arguments; empty when it has ended.

@@ -1,8 +1,7 @@
 package dev.skein.host.process;
 
 import dev.skein.model.LetterCase;
-import java.util.Map;
-import java.util.Optional;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -11,39 +10,12 @@ import org.jspecify.annotations.Nullable;
 /// @param number 1 to 64
 public record Signal(int number) {
 
-  private static final Map<String, Integer> NUMBERS =
-      Map.ofEntries(
-          Map.entry("HUP", 1),
-          Map.entry("INT", 2),
-          Map.entry("QUIT", 3),
-          Map.entry("ILL", 4),
-          Map.entry("TRAP", 5),
-          Map.entry("ABRT", 6),
-          Map.entry("BUS", 7),
-          Map.entry("FPE", 8),
-          Map.entry("KILL", 9),
-          Map.entry("USR1", 10),
-          Map.entry("SEGV", 11),
-          Map.entry("USR2", 12),
-          Map.entry("PIPE", 13),
-          Map.entry("ALRM", 14),
-          Map.entry("TERM", 15),
-          Map.entry("STKFLT", 16),
-          Map.entry("CHLD", 17),
-          Map.entry("CONT", 18),
-          Map.entry("STOP", 19),
-          Map.entry("TSTP", 20),
-          Map.entry("TTIN", 21),
-          Map.entry("TTOU", 22),
-          Map.entry("URG", 23),
-          Map.entry("XCPU", 24),
-          Map.entry("XFSZ", 25),
-          Map.entry("VTALRM", 26),
-          Map.entry("PROF", 27),
-          Map.entry("WINCH", 28),
-          Map.entry("IO", 29),
-          Map.entry("PWR", 30),
-          Map.entry("SYS", 31));
+  /// In the order of their numbers, from 1.
+  private static final List<String> NAMES =
+      List.of(
+          "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2",
+          "PIPE", "ALRM", "TERM", "STKFLT", "CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG",
+          "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS");
 
   private static final int MAX_NUMBER = 64;
 
@@ -79,9 +51,8 @@ public record Signal(int number) {
   public static Signal parse(String text) {
     var name = LetterCase.upper(text.strip());
     var bare = name.startsWith("SIG") ? name.substring(3) : name;
-    var known = NUMBERS.get(bare);
-    if (known != null) {
-      return new Signal(known);
+    if (NAMES.contains(bare)) {
+      return new Signal(NAMES.indexOf(bare) + 1);
     }
     var realTime = REAL_TIME.matcher(bare);
     if (realTime.matches()) {
@@ -106,11 +77,6 @@ public record Signal(int number) {
     if (number >= RTMIN) {
       return number == RTMIN ? "SIGRTMIN" : "SIGRTMIN+" + (number - RTMIN);
     }
-    Optional<String> known =
-        NUMBERS.entrySet().stream()
-            .filter(entry -> entry.getValue() == number)
-            .map(Map.Entry::getKey)
-            .findFirst();
-    return "SIG" + known.orElse(Integer.toString(number));
+    return "SIG" + (number <= NAMES.size() ? NAMES.get(number - 1) : Integer.toString(number));
   }
 }

@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -28,6 +29,7 @@ record Conntrack(Namespace host) {
       NOT_CLOSING + "/0x" + Integer.toHexString(~(Ruleset.ENTERED ^ Ruleset.CLOSING));
 
   private static final int DELETE_ATTEMPTS_MAX = 10;
+  private static final long RUN_SECONDS_MAX = 60;
 
   /// From a published port to one replica.
   record Route(PortKey port, InetSocketAddress target) {}
@@ -46,8 +48,8 @@ record Conntrack(Namespace host) {
   /// @param closing whether to include half-closed connections. Without them the kernel also skips
   ///     the ended ones, which are most of a busy table.
   Map<Route, Flows> open(boolean closing) throws IOException {
-    int single = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout");
-    int stream = Sysctl.read(host, "netfilter/nf_conntrack_udp_timeout_stream");
+    int single = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout"));
+    int stream = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout_stream"));
     var flows = new HashMap<Route, Flows>();
     run(
         line -> {
@@ -123,8 +125,13 @@ record Conntrack(Namespace host) {
 
   private void run(Consumer<String> lines, String... command) throws IOException {
     var process = new ProcessBuilder(host.command(command)).start();
-    try (var _ = new Watchdog(process);
-        var output = process.inputReader(US_ASCII)) {
+    // Kills a program that hangs, so that reading its output always ends.
+    var _ =
+        process
+            .onExit()
+            .orTimeout(RUN_SECONDS_MAX, TimeUnit.SECONDS)
+            .exceptionally(_ -> process.destroyForcibly());
+    try (var output = process.inputReader(US_ASCII)) {
       for (var line = output.readLine(); line != null; line = output.readLine()) {
         lines.accept(line);
       }

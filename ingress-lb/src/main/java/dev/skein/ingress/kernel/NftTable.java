@@ -167,10 +167,8 @@ final class NftTable implements AutoCloseable {
   /// Leaves the table in the kernel.
   @Override
   public synchronized void close() throws IOException {
-    var open = netlink;
-    netlink = null;
-    if (open != null) {
-      open.close();
+    try (var _ = netlink) {
+      netlink = null;
     }
   }
 }

@@ -113,13 +113,8 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
     var map = new StringJoiner(", ");
     for (int i = 0; i < targets.size(); i++) {
       var to = targets.get(i);
-      map.add(
-          (sticky ? "0.0.0." : "")
-              + i
-              + " : "
-              + to.getAddress().getHostAddress()
-              + " . "
-              + to.getPort());
+      var key = (sticky ? "0.0.0." : "") + i;
+      map.add(key + " : " + to.getAddress().getHostAddress() + " . " + to.getPort());
     }
     var choice = sticky ? "ip saddr & 0.0.0.255" : "numgen inc mod " + targets.size();
     return """

@@ -33,7 +33,6 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
   private static final Logger log = LoggerFactory.getLogger(Tunnel.class);
   private static final int VXLAN_BYTES = 50;
   private static final int TCP_IP_BYTES = 40;
-  private static final int ETHERNET_MTU = 1500;
 
   /// Never used, but the reverse path filter drops everything on a link without an address.
   private static final String ADDRESS = "169.254.63.1/32";
@@ -65,7 +64,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
       // Only if necessary: it empties the link's neighbours.
       commands.add("link set %s address %s".formatted(LINK, self().mac()));
     }
-    int mtu = pathMtu == 0 ? interfaceMtu() : pathMtu - VXLAN_BYTES;
+    int mtu = pathMtu == 0 ? host.mtu(self().dataAddress()) : pathMtu - VXLAN_BYTES;
     commands.add("link set %s mtu %s up".formatted(LINK, mtu));
     commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
     var stale = marks(found);
@@ -85,7 +84,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
     // The higher of both settings counts, and the strict one (1) would drop all clients.
     host.sysctl(
         "net.ipv4.conf." + LINK + ".rp_filter",
-        Sysctl.read(host, "ipv4/conf/all/rp_filter") == 0 ? "0" : "2");
+        host.setting("net.ipv4.conf.all.rp_filter").equals("0") ? "0" : "2");
     // A node without tasks forwards too.
     Router.repair(host);
     Firewall.open(host, LINK);
@@ -128,16 +127,7 @@ record Tunnel(Namespace host, List<Peer> peers, int port, int pathMtu) {
 
   /// The largest TCP segment that crosses the tunnel without fragments, in bytes.
   int segmentSize() throws IOException {
-    return (pathMtu == 0 ? interfaceMtu() : pathMtu) - VXLAN_BYTES - TCP_IP_BYTES;
-  }
-
-  private int interfaceMtu() throws IOException {
-    return host.call(
-        () -> {
-          var underlay = NetworkInterface.getByInetAddress(self().dataAddress());
-          // Jumbo frames rarely reach every node.
-          return Math.min(ETHERNET_MTU, underlay == null ? ETHERNET_MTU : underlay.getMTU());
-        });
+    return (pathMtu == 0 ? host.mtu(self().dataAddress()) : pathMtu) - VXLAN_BYTES - TCP_IP_BYTES;
   }
 
   private static String rule(String verb, int mark) {

@@ -110,7 +110,7 @@ final class MeshLoop {
 
   /// Releases the loop's resources; runs last on it.
   void release() {
-    List.copyOf(leaving).forEach(TcpRelay::reset);
+    List.copyOf(leaving).forEach(each -> each.close(true));
     List.copyOf(httpClients).forEach(each -> each.client.reset());
     closeAll();
     if (scratch != null) {

@@ -67,7 +67,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   abstract void unbind();
 
   /// Resets the clients that wait for a replica, on the loop's thread.
-  abstract void endHeld();
+  void endHeld() {}
 
   final String serviceId() {
     return port.serviceId();

@@ -46,7 +46,7 @@ final class TcpRelay implements Session {
   private @Nullable Future<?> deadline;
 
   private State state = State.HELD;
-  private List<Replica> tried = List.of();
+  private final List<Replica> tried = new ArrayList<>();
   private boolean leaving;
 
   TcpRelay(TcpListener listener, MeshLoop loop, StreamSocket socket, @Nullable Origin origin) {
@@ -110,11 +110,6 @@ final class TcpRelay implements Session {
             },
             LAST_BYTES_NANOS,
             TimeUnit.NANOSECONDS);
-  }
-
-  /// Resets the connection because the mesh closes.
-  void reset() {
-    close(true);
   }
 
   void ready(RelaySide side, boolean writable, boolean broken) {
@@ -220,7 +215,7 @@ final class TcpRelay implements Session {
     if (failed != null) {
       listener.counters.retries.increment();
       listener.pool.failed(failed, loop.nanoTime.getAsLong());
-      tried = append(tried, failed);
+      tried.add(failed);
     }
     dropAttempt();
   }
@@ -233,17 +228,21 @@ final class TcpRelay implements Session {
   }
 
   private void dropAttempt() {
+    leaveReplica(true);
+    state = State.HELD;
+  }
+
+  private void leaveReplica(boolean reset) {
     cancelDeadline();
-    var dropped = replica;
-    if (dropped != null) {
-      replica = null;
-      listener.pool.release(dropped, this);
-    }
     if (server != null) {
-      server.close(true);
+      server.close(reset);
       server = null;
     }
-    state = State.HELD;
+    var left = replica;
+    if (left != null) {
+      replica = null;
+      listener.pool.release(left, this);
+    }
   }
 
   private void hold() {
@@ -255,14 +254,14 @@ final class TcpRelay implements Session {
 
   private void retry() {
     if (state == State.HELD) {
-      tried = List.of();
+      tried.clear();
       connectRound();
     }
   }
 
   private void relay(Replica target, RelaySide side) {
     state = State.RELAYING;
-    tried = List.of();
+    tried.clear();
     listener.pool.succeeded(target);
     hold.answered();
     hold.end();
@@ -287,28 +286,13 @@ final class TcpRelay implements Session {
     if (state == State.CLOSED) {
       return;
     }
-    cancelDeadline();
     state = State.CLOSED;
     if (leaving) {
       loop.leaving.remove(this);
     }
     hold.end();
     client.close(reset);
-    if (server != null) {
-      server.close(reset);
-      server = null;
-    }
-    var released = replica;
-    if (released != null) {
-      replica = null;
-      listener.pool.release(released, this);
-    }
+    leaveReplica(reset);
     listener.ended();
-  }
-
-  private static List<Replica> append(List<Replica> list, Replica replica) {
-    var longer = new ArrayList<>(list);
-    longer.add(replica);
-    return longer;
   }
 }

@@ -7,10 +7,12 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/// A published UDP port, on one event loop.
+/// A published UDP port, on one event loop. Its clients never wait: without a replica their
+/// datagrams are dropped.
 ///
 /// Each address that it serves has its own socket. A single wildcard socket would answer from the
 /// kernel's preferred address instead of the one that the client asked.
@@ -51,11 +53,6 @@ final class UdpListener extends PortListener {
   void unbind() {
     bindings.values().forEach(UdpBinding::close);
     bindings.clear();
-  }
-
-  @Override
-  void endHeld() {
-    // UDP clients never wait: without a replica their datagrams are dropped.
   }
 
   /// Schedules the next search for idle sessions.
@@ -125,16 +122,11 @@ final class UdpListener extends PortListener {
     if (!bindings.isEmpty()) {
       try {
         var now = addresses();
-        bindings
-            .entrySet()
-            .removeIf(
-                binding -> {
-                  if (now.contains(binding.getKey())) {
-                    return false;
-                  }
-                  binding.getValue().close();
-                  return true;
-                });
+        for (var address : Set.copyOf(bindings.keySet())) {
+          if (!now.contains(address)) {
+            Objects.requireNonNull(bindings.remove(address)).close();
+          }
+        }
         for (var address : now) {
           if (!bindings.containsKey(address)) {
             openLate(address);

@@ -28,7 +28,4 @@ final class UnservedPort extends PortListener {
 
   @Override
   void unbind() {}
-
-  @Override
-  void endHeld() {}
 }

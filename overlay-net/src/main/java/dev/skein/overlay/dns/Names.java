@@ -1,11 +1,11 @@
 package dev.skein.overlay.dns;
 
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Ports;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkService;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -102,8 +102,7 @@ final class Names {
   }
 
   private static boolean matches(PortConfig port, String name, String protocol) {
-    var own = port.getProtocolValue() == 0 ? Protocol.PROTOCOL_TCP : port.getProtocol();
-    return own.name().equalsIgnoreCase("protocol_" + protocol)
+    return Ports.protocol(port).name().equalsIgnoreCase("protocol_" + protocol)
         && (name.equalsIgnoreCase(port.getName())
             || name.equals(Integer.toString(port.getTargetPort())));
   }

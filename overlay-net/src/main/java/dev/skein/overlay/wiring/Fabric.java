@@ -366,7 +366,7 @@ public final class Fabric {
       ports.delete();
       rules.delete();
     }
-    if (uplinks.present().isEmpty()) {
+    if (!uplinks.anyPresent()) {
       Firewall.close(node.host(), Uplinks.PREFIX);
       Router.release(node.host());
     }

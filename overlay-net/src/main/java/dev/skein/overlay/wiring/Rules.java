@@ -22,7 +22,7 @@ final class Rules {
   /// How the kernel lists what was applied; null until the first check after a change.
   private @Nullable String listed;
 
-  /// @param hook such as `nat hook output priority -100`; empty for a chain that others go to
+  /// @param hook such as `nat hook output priority -100`
   record Chain(String hook, List<String> rules) {}
 
   Rules(Namespace namespace, String name) {
@@ -78,14 +78,11 @@ final class Rules {
     var script = new StringBuilder("add table " + table + "\n");
     changed.forEach(
         (name, chain) -> {
-          var hook = chain.hook.isEmpty() ? "" : "{ type " + chain.hook + "; policy accept; }";
-          script.append(
-              "add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
+          var target = table + " " + name;
+          script.append("add chain %s { type %s; policy accept; }\n".formatted(target, chain.hook));
+          script.append("flush chain %s\n".formatted(target));
+          chain.rules.forEach(rule -> script.append("add rule %s %s\n".formatted(target, rule)));
         });
-    changed.forEach(
-        (name, chain) ->
-            chain.rules.forEach(
-                rule -> script.append("add rule %s %s %s\n".formatted(table, name, rule))));
     for (var verb : List.of("flush", "delete")) {
       before.stream()
           .filter(name -> !all.containsKey(name))

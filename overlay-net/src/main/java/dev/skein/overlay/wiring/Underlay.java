@@ -29,8 +29,6 @@ public record Underlay(
   /// Where each node of this machine has its directory, named by its id.
   public static final Path NODES = Path.of("/run/skein-net");
 
-  private static final int ETHERNET_MTU = 1500;
-
   /// UDP, VXLAN and the inner Ethernet header.
   private static final int VXLAN_BYTES = 8 + 8 + 14;
 
@@ -71,14 +69,9 @@ public record Underlay(
         || host.call(() -> NetworkInterface.getByInetAddress(dataAddress) != null);
   }
 
-  /// The MTU of the link with the data address, but no more than Ethernet's: jumbo frames rarely
-  /// reach every node.
+  /// The MTU of the link with the data address; see [Namespace#mtu].
   int mtu() throws IOException {
-    return host.call(
-        () -> {
-          var link = NetworkInterface.getByInetAddress(dataAddress);
-          return link == null ? ETHERNET_MTU : Math.min(ETHERNET_MTU, link.getMTU());
-        });
+    return host.mtu(dataAddress);
   }
 
   /// The MTU that a network's tasks get.

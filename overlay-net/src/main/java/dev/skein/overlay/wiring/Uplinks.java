@@ -94,11 +94,9 @@ public final class Uplinks {
     mtu = 0;
   }
 
-  /// The names of the uplinks of all nodes in this namespace.
-  Set<String> present() throws IOException {
-    return node.host().links().stream()
-        .filter(name -> name.startsWith(PREFIX))
-        .collect(Collectors.toSet());
+  /// Whether any node in this namespace has an uplink.
+  boolean anyPresent() throws IOException {
+    return node.host().links().stream().anyMatch(name -> name.startsWith(PREFIX));
   }
 
   /// The task addresses that have their route. The kernel drops it when the link goes down or loses

@@ -28,15 +28,11 @@ public final class KeyFile {
     Sealer sealer = wrapper(wrapping, random);
     StringBuilder text = new StringBuilder(HEADER).append(FORMAT).append('\n');
     text.append("active ").append(keyring.activeId()).append('\n');
-    keyring
-        .export()
-        .forEach(
-            (id, key) ->
-                text.append("key ")
-                    .append(id)
-                    .append(' ')
-                    .append(Base64.getEncoder().encodeToString(wrap(sealer, id, key)))
-                    .append('\n'));
+    for (var key : keyring.export().entrySet()) {
+      String wrapped =
+          Base64.getEncoder().encodeToString(wrap(sealer, key.getKey(), key.getValue()));
+      text.append("key " + key.getKey() + " " + wrapped + "\n");
+    }
     DurableFile.write(file, text.toString().getBytes(StandardCharsets.US_ASCII));
   }
 

@@ -31,13 +31,7 @@ public final class SealedInputStream extends InputStream {
     byte[] header = in.readNBytes(StreamCipher.HEADER_BYTES);
     ByteBuffer fields = ByteBuffer.wrap(header);
     if (header.length < StreamCipher.HEADER_BYTES
-        || !Arrays.equals(
-            header,
-            0,
-            StreamCipher.MAGIC.length,
-            StreamCipher.MAGIC,
-            0,
-            StreamCipher.MAGIC.length)) {
+        || !Arrays.equals(Arrays.copyOf(header, StreamCipher.MAGIC.length), StreamCipher.MAGIC)) {
       throw new SealException("not a sealed stream, or truncated in its first bytes");
     }
     fields.position(StreamCipher.MAGIC.length);

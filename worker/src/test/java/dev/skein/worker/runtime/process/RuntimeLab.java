@@ -139,7 +139,7 @@ final class RuntimeLab implements AutoCloseable {
     return ProcFs.processes().stream()
         .filter(ProcessStat::alive)
         .map(ProcessStat::pid)
-        .filter(pid -> ProcFs.hasArgument(pid, directory.resolve("supervise.sh").toString()))
+        .filter(pid -> ProcFs.arguments(pid).contains(directory.resolve("supervise.sh").toString()))
         .toList();
   }
 

@@ -92,7 +92,7 @@ public final class ControlClient {
     return all.build();
   }
 
-  /// @throws ApiException 503, with advice, unless this node is a manager
+  /// Refuses with 503 and advice unless this node is a manager.
   public void requireManager() {
     var info = node.info();
     if (info.getControlAvailable()) {

@@ -197,8 +197,7 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   private static String noEpoll(PortKey port) {
-    return "port %s cannot be served, because Netty's epoll library can't be loaded (%s); it needs"
-        .concat(" x86-64 or ARM64")
+    return "port %s cannot be served without Netty's epoll library for x86-64 or ARM64 (%s)"
         .formatted(port, Epoll.unavailabilityCause());
   }
 

@@ -8,7 +8,6 @@ import com.google.gson.JsonParser;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.query.EventLog;
@@ -76,7 +75,7 @@ class RealControlTest {
   @BeforeEach
   void start() throws Exception {
     var random = new SecureRandom();
-    var admission = new Admission(SpecLimits.DEFAULT, List::of, random);
+    var admission = new Admission(List::of, random);
     var control =
         new ControlService(
             store,

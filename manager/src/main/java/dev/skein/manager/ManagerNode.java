@@ -4,7 +4,6 @@ import com.google.protobuf.Message;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.OldLeader;
-import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
@@ -139,11 +138,7 @@ public final class ManagerNode implements AutoCloseable {
     events = new EventLog(store, config.clock());
     var stats = new ClusterStats(config.steadyClock());
     var mutations =
-        new Mutations(
-            store,
-            new Admission(SpecLimits.DEFAULT, raft::peers, config.random()),
-            config.clock(),
-            calls);
+        new Mutations(store, new Admission(raft::peers, config.random()), config.clock(), calls);
     callAudit = new CallAudit(config.audit());
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels);
     planning = new LoopMetrics(config.nanoTime());

@@ -22,7 +22,7 @@ import java.util.Set;
 record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matrix) {
   private static final String SERVICE = "crowd";
 
-  private static final long REPLICAS = SpecLimits.DEFAULT.replicasMax();
+  private static final long REPLICAS = SpecLimits.REPLICAS;
 
   /// Replicas that surely get a task: a few tasks of other services may wait too.
   private static final int TASKS = ReconcilePlanner.WAITING_MAX * 9 / 10;

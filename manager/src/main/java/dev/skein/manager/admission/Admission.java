@@ -26,14 +26,12 @@ public final class Admission {
   private static final List<KindRules<?>> KINDS =
       List.of(new NetworkAdmission(), ConfigAdmission.CONFIGS, ConfigAdmission.SECRETS);
 
-  private final ServiceAdmission services;
   private final NodeAdmission nodes;
   private final ClusterAdmission cluster;
 
   /// @param peers the Raft group's members as the leader sees them
   /// @param random for new join tokens
-  public Admission(SpecLimits limits, Supplier<List<PeerStatus>> peers, SecureRandom random) {
-    this.services = new ServiceAdmission(new ServiceSpecRules(limits));
+  public Admission(Supplier<List<PeerStatus>> peers, SecureRandom random) {
     this.nodes = new NodeAdmission(peers);
     this.cluster = new ClusterAdmission(random);
   }
@@ -125,11 +123,12 @@ public final class Admission {
   private Admitted decide(ClusterState state, Mutation mutation) throws Rejection {
     return switch (mutation) {
       case Mutation.CreateService(var request, var id, var now) ->
-          services.create(state, request, id, now);
-      case Mutation.UpdateService(var request, var now) -> services.update(state, request, now);
-      case Mutation.Autoscale decided -> services.autoscale(state, decided);
+          ServiceAdmission.create(state, request, id, now);
+      case Mutation.UpdateService(var request, var now) ->
+          ServiceAdmission.update(state, request, now);
+      case Mutation.Autoscale decided -> ServiceAdmission.autoscale(state, decided);
       case Mutation.WithRules own -> own.decide(state);
-      case Mutation.RemoveService(var request) -> services.remove(state, request);
+      case Mutation.RemoveService(var request) -> ServiceAdmission.remove(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
       case Mutation.UpdateCluster(var request, var now) -> cluster.update(state, request, now);

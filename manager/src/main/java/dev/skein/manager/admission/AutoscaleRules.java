@@ -23,7 +23,7 @@ final class AutoscaleRules {
   private AutoscaleRules() {}
 
   /// @throws Rejection naming the first problem
-  static void check(ServiceSpec spec, long replicasMax) throws Rejection {
+  static void check(ServiceSpec spec) throws Rejection {
     var autoscale = spec.getAutoscale();
     if (!Defaults.isReplicated(spec)) {
       throw invalid(
@@ -35,21 +35,15 @@ final class AutoscaleRules {
           "autoscale: max is missing: say how many replicas %s may have at most, as in --max 10",
           spec.getName());
     }
-    if (autoscale.getMax() < 1 || autoscale.getMax() > replicasMax) {
-      throw invalid(
-          "autoscale: max %s must be between 1 and %d",
-          Long.toUnsignedString(autoscale.getMax()), replicasMax);
-    }
+    SpecLimits.checkReplicas("autoscale: max", autoscale.getMax(), 1);
     if (min < 0 || min > autoscale.getMax()) {
       throw invalid(
           "autoscale: min %s must be between 0 and max, which is %d",
           Long.toUnsignedString(min), autoscale.getMax());
     }
     checkTargets(autoscale);
-    checkDelay(
-        "autoscale-scale-down-delay", autoscale.hasScaleDownDelay(), autoscale.getScaleDownDelay());
-    checkDelay(
-        "autoscale-scale-up-delay", autoscale.hasScaleUpDelay(), autoscale.getScaleUpDelay());
+    checkDelay("autoscale-scale-down-delay", autoscale.getScaleDownDelay());
+    checkDelay("autoscale-scale-up-delay", autoscale.getScaleUpDelay());
     if (needsMesh(autoscale) && !hasMeshPort(spec)) {
       throw invalid(
           "autoscale: service %s publishes no tcp port through the mesh, which is what counts"
@@ -78,9 +72,9 @@ final class AutoscaleRules {
     }
   }
 
-  private static void checkDelay(String name, boolean given, Duration delay) throws Rejection {
-    Durations.check(name, given, delay);
-    if (given && Times.duration(delay).compareTo(DELAY_MAX) > 0) {
+  private static void checkDelay(String name, Duration delay) throws Rejection {
+    Durations.check(name, delay);
+    if (Times.duration(delay).compareTo(DELAY_MAX) > 0) {
       throw invalid(
           "%s of %s is longer than %s",
           name, Durations.text(Times.duration(delay)), Durations.text(DELAY_MAX));

@@ -121,11 +121,7 @@ final class ClusterAdmission {
   }
 
   static void check(ClusterSpec spec) throws Rejection {
-    if (spec.getSerializedSize() > SpecLimits.SPEC_BYTES) {
-      throw invalid(
-          "the cluster's spec of %d bytes exceeds the limit of %d",
-          spec.getSerializedSize(), SpecLimits.SPEC_BYTES);
-    }
+    SpecLimits.checkSize("cluster", spec);
     ServiceSpecRules.checkLabels("cluster", spec.getLabelsMap());
     var dispatcher = spec.getDispatcher();
     Durations.checkAtLeast(

@@ -14,10 +14,7 @@ final class Durations {
   private Durations() {}
 
   /// @throws Rejection if the duration is negative, malformed or longer than [SpecLimits#DURATION]
-  static void check(String name, boolean given, Duration duration) throws Rejection {
-    if (!given) {
-      return;
-    }
+  static void check(String name, Duration duration) throws Rejection {
     if (duration.getSeconds() < 0 || duration.getNanos() < 0) {
       throw invalid("%s cannot be negative", name);
     }
@@ -31,11 +28,14 @@ final class Durations {
     }
   }
 
-  /// Like [#check], with a minimum.
+  /// Like [#check], with a minimum for a duration that is `given`.
   static void checkAtLeast(String name, boolean given, Duration duration, java.time.Duration least)
       throws Rejection {
-    check(name, given, duration);
-    if (given && Times.duration(duration).compareTo(least) < 0) {
+    if (!given) {
+      return;
+    }
+    check(name, duration);
+    if (Times.duration(duration).compareTo(least) < 0) {
       throw invalid(
           "%s of %s is shorter than %s", name, text(Times.duration(duration)), text(least));
     }

@@ -30,10 +30,7 @@ final class FileReferenceRules {
   /// @throws Rejection naming the first problem
   static void check(ClusterState state, TaskSpec spec) throws Rejection {
     var references = FileReference.of(spec);
-    if (references.size() > REFERENCES_MAX) {
-      throw invalid(
-          "%d secrets and configs exceed the limit of %d", references.size(), REFERENCES_MAX);
-    }
+    SpecLimits.checkCount(references.size(), "secrets and configs", REFERENCES_MAX);
     var files = RuntimeKind.of(spec).files();
     var taken = new LinkedHashMap<Path, FileReference>();
     for (var reference : references) {

@@ -23,11 +23,8 @@ final class GenericResourceRules {
 
   /// @throws Rejection naming the first problem
   static void check(Resources reservations) throws Rejection {
-    if (reservations.getGenericResourcesCount() > SpecLimits.GENERIC_RESOURCES) {
-      throw invalid(
-          "%d generic resources exceed the limit of %d",
-          reservations.getGenericResourcesCount(), SpecLimits.GENERIC_RESOURCES);
-    }
+    SpecLimits.checkCount(
+        reservations.getGenericResourcesCount(), "generic resources", SpecLimits.GENERIC_RESOURCES);
     var seen = new HashSet<String>();
     for (var resource : reservations.getGenericResourcesList()) {
       var wanted = checked(resource);

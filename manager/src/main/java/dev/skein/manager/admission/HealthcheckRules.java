@@ -56,7 +56,7 @@ final class HealthcheckRules {
     Durations.checkZeroOrAtLeast("health-timeout", check.getTimeout(), SpecLimits.PROBE_MIN);
     Durations.checkZeroOrAtLeast(
         "health-start-interval", check.getStartInterval(), SpecLimits.PROBE_MIN);
-    Durations.check("health-start-period", true, check.getStartPeriod());
+    Durations.check("health-start-period", check.getStartPeriod());
     if (check.getRetries() < 0 || check.getRetries() > SpecLimits.PROBE_RETRIES) {
       throw invalid(
           "health-retries %d must be between 0 (for the default of 3) and %d",

@@ -87,11 +87,7 @@ final class NodeAdmission {
   }
 
   static void check(NodeSpec spec) throws Rejection {
-    if (spec.getSerializedSize() > SpecLimits.SPEC_BYTES) {
-      throw invalid(
-          "the node's spec of %d bytes exceeds the limit of %d",
-          spec.getSerializedSize(), SpecLimits.SPEC_BYTES);
-    }
+    SpecLimits.checkSize("node", spec);
     ServiceSpecRules.checkLabels("node", spec.getLabelsMap());
     if (spec.getName().length() > SpecLimits.NAME_CHARACTERS) {
       throw invalid(
@@ -113,7 +109,7 @@ final class NodeAdmission {
           "a manager cannot be ephemeral, because it counts for the quorum: join as a worker, or"
               + " leave --ephemeral out");
     }
-    Durations.check("drain-deadline", spec.hasDrainDeadline(), spec.getDrainDeadline());
+    Durations.check("drain-deadline", spec.getDrainDeadline());
   }
 
   private void checkDemotion(ClusterState state, Node node) throws Rejection {

@@ -22,31 +22,20 @@ final class PlacementRules {
 
   /// @throws Rejection naming the first problem
   static void check(Placement placement) throws Rejection {
-    if (placement.getConstraintsCount() > SpecLimits.CONSTRAINTS) {
-      throw invalid(
-          "%d constraints exceed the limit of %d",
-          placement.getConstraintsCount(), SpecLimits.CONSTRAINTS);
-    }
+    SpecLimits.checkCount(placement.getConstraintsCount(), "constraints", SpecLimits.CONSTRAINTS);
     for (var constraint : placement.getConstraintsList()) {
       var problem = problem(constraint);
       if (problem != null && problem.isMalformed()) {
         throw invalid("%s", String.valueOf(problem.getMessage()));
       }
     }
-    if (placement.getPreferencesCount() > SpecLimits.PREFERENCES) {
-      throw invalid(
-          "%d placement preferences exceed the limit of %d",
-          placement.getPreferencesCount(), SpecLimits.PREFERENCES);
-    }
+    SpecLimits.checkCount(
+        placement.getPreferencesCount(), "placement preferences", SpecLimits.PREFERENCES);
     if (placement.getStrategy() == PlacementStrategy.UNRECOGNIZED) {
       throw invalid(
           "unknown placement strategy %d: use spread or binpack", placement.getStrategyValue());
     }
-    if (placement.getMaxReplicas() < 0) {
-      throw invalid(
-          "replicas-max-per-node %s is too large",
-          Long.toUnsignedString(placement.getMaxReplicas()));
-    }
+    SpecLimits.checkUnsigned("replicas-max-per-node", placement.getMaxReplicas());
   }
 
   /// Refuses to add a constraint that no node can satisfy to an existing service: it is probably a

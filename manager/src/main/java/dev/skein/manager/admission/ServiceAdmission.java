@@ -48,17 +48,13 @@ final class ServiceAdmission {
   /// The logins of cloud registries take up to 4 KB.
   private static final int AUTH_BYTES_MAX = 16 << 10;
 
-  private final ServiceSpecRules rules;
+  private ServiceAdmission() {}
 
-  ServiceAdmission(ServiceSpecRules rules) {
-    this.rules = rules;
-  }
-
-  Admitted create(ClusterState state, CreateServiceRequest request, String id, Instant now)
+  static Admitted create(ClusterState state, CreateServiceRequest request, String id, Instant now)
       throws Rejection {
     var given = ServiceCounts.filled(request.getSpec());
     var spec = ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(given));
-    rules.check(spec);
+    ServiceSpecRules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
     if (holder != null) {
@@ -83,7 +79,8 @@ final class ServiceAdmission {
         .with(warnings(spec));
   }
 
-  Admitted update(ClusterState state, UpdateServiceRequest request, Instant now) throws Rejection {
+  static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
+      throws Rejection {
     var service = Lookup.service(state, request.getRef());
     Admission.requireVersion(
         request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
@@ -105,7 +102,7 @@ final class ServiceAdmission {
             request.getRollback()
                 ? Updates.previousSpec(service)
                 : ContainerRules.withoutEmptySettings(given));
-    rules.check(spec);
+    ServiceSpecRules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
@@ -162,7 +159,7 @@ final class ServiceAdmission {
     return warnings;
   }
 
-  Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {
+  static Admitted remove(ClusterState state, RemoveServiceRequest request) throws Rejection {
     var service = Lookup.service(state, request.getRef());
     return Admitted.of(
         service.getId(), ChangeSets.update(service.toBuilder().setPendingDelete(true).build()));
@@ -172,7 +169,7 @@ final class ServiceAdmission {
 
   /// Changes the replicas of an autoscaled service. This is not an update: an update under way
   /// continues, and there is nothing to roll back.
-  Admitted autoscale(ClusterState state, Mutation.Autoscale decided) throws Rejection {
+  static Admitted autoscale(ClusterState state, Mutation.Autoscale decided) throws Rejection {
     var service = state.service(decided.serviceId());
     if (service == null
         || service.getPendingDelete()

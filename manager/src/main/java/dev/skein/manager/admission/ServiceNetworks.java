@@ -36,9 +36,7 @@ final class ServiceNetworks {
     if (count == 0) {
       return spec;
     }
-    if (count > NETWORKS_MAX) {
-      throw invalid("%d networks exceed the limit of %d", count, NETWORKS_MAX);
-    }
+    SpecLimits.checkCount(count, "networks", NETWORKS_MAX);
     var resolved = spec.toBuilder();
     var joined = new ArrayList<Network>();
     for (var config : resolved.getTaskTemplateBuilder().getNetworksBuilderList()) {
@@ -81,9 +79,7 @@ final class ServiceNetworks {
     if (config.getAliasesCount() > 0 && Networks.isLocal(name)) {
       throw invalid("network %s has no aliases: only overlay networks do", name);
     }
-    if (config.getAliasesCount() > ALIASES_MAX) {
-      throw invalid("%d aliases exceed the limit of %d", config.getAliasesCount(), ALIASES_MAX);
-    }
+    SpecLimits.checkCount(config.getAliasesCount(), "aliases", ALIASES_MAX);
   }
 
   private static void checkBeside(Network network, Network other) throws Rejection {

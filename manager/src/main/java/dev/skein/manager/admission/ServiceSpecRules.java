@@ -33,14 +33,10 @@ final class ServiceSpecRules {
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9]+(?:[a-zA-Z0-9-_]*[a-zA-Z0-9])?");
   private static final int PORT_MAX = 65_535;
 
-  private final SpecLimits limits;
-
-  ServiceSpecRules(SpecLimits limits) {
-    this.limits = limits;
-  }
+  private ServiceSpecRules() {}
 
   /// @throws Rejection naming the first problem
-  void check(ServiceSpec spec) throws Rejection {
+  static void check(ServiceSpec spec) throws Rejection {
     if (spec.getSerializedSize() > SpecLimits.SPEC_BYTES) {
       throw exhausted(
           "the service's spec of %d bytes exceeds the limit of %d",
@@ -61,7 +57,7 @@ final class ServiceSpecRules {
     }
     checkEndpoint(spec.getEndpointSpec());
     if (spec.hasAutoscale()) {
-      AutoscaleRules.check(spec, limits.replicasMax());
+      AutoscaleRules.check(spec);
     }
   }
 
@@ -96,9 +92,7 @@ final class ServiceSpecRules {
   }
 
   static void checkLabels(String whose, Map<String, String> labels) throws Rejection {
-    if (labels.size() > SpecLimits.LABELS) {
-      throw invalid("%d %s labels exceed the limit of %d", labels.size(), whose, SpecLimits.LABELS);
-    }
+    SpecLimits.checkCount(labels.size(), whose + " labels", SpecLimits.LABELS);
     for (var label : labels.entrySet()) {
       var key = label.getKey();
       if (key.isBlank() || key.length() > SpecLimits.LABEL_KEY_CHARACTERS || key.contains("=")) {
@@ -114,14 +108,8 @@ final class ServiceSpecRules {
     }
   }
 
-  private void checkMode(ServiceSpec spec) throws Rejection {
-    var replicated = spec.getMode().getReplicated();
-    // The field is unsigned on the wire: -1 from a client is a huge number, negative in Java.
-    if (replicated.getReplicas() < 0 || replicated.getReplicas() > limits.replicasMax()) {
-      throw invalid(
-          "replicas %s must be between 0 and %d",
-          Long.toUnsignedString(replicated.getReplicas()), limits.replicasMax());
-    }
+  private static void checkMode(ServiceSpec spec) throws Rejection {
+    SpecLimits.checkReplicas("replicas", spec.getMode().getReplicated().getReplicas(), 0);
     if (Mode.of(spec).isJob()) {
       checkJob(spec);
     }
@@ -153,7 +141,7 @@ final class ServiceSpecRules {
     }
   }
 
-  private void checkJob(ServiceSpec spec) throws Rejection {
+  private static void checkJob(ServiceSpec spec) throws Rejection {
     var job = spec.getMode().getReplicatedJob();
     // A job of 0 replicas waits until somebody scales it.
     var least = Defaults.totalCompletions(spec) == 0 ? 0 : 1;
@@ -172,21 +160,18 @@ final class ServiceSpecRules {
     }
   }
 
-  private void checkJobCount(String which, boolean given, long count, int least) throws Rejection {
-    if (given && (count < least || count > limits.replicasMax())) {
+  private static void checkJobCount(String which, boolean given, long count, int least)
+      throws Rejection {
+    if (given && (count < least || count > SpecLimits.REPLICAS)) {
       throw invalid(
           "%s %s of a job must be between 1 and %d",
-          which, Long.toUnsignedString(count), limits.replicasMax());
+          which, Long.toUnsignedString(count), SpecLimits.REPLICAS);
     }
   }
 
-  private void checkMaxUnavailable(ServiceSpec spec) throws Rejection {
+  private static void checkMaxUnavailable(ServiceSpec spec) throws Rejection {
     var max = spec.getMaxUnavailable();
-    if (max < 0 || max > limits.replicasMax()) {
-      throw invalid(
-          "max-unavailable %s must be between 0 and %d",
-          Long.toUnsignedString(max), limits.replicasMax());
-    }
+    SpecLimits.checkReplicas("max-unavailable", max, 0);
     if (max == 0
         && !(isStartFirst(spec.getUpdateConfig()) && isStartFirst(spec.getRollbackConfig()))) {
       throw invalid(
@@ -200,8 +185,8 @@ final class ServiceSpecRules {
   }
 
   private static void checkUpdate(String which, UpdateConfig config) throws Rejection {
-    Durations.check(which + "-delay", config.hasDelay(), config.getDelay());
-    Durations.check(which + "-monitor", config.hasMonitor(), config.getMonitor());
+    Durations.check(which + "-delay", config.getDelay());
+    Durations.check(which + "-monitor", config.getMonitor());
     if (config.getFailureAction() == FailureAction.UNRECOGNIZED) {
       throw invalid("unknown %s-failure-action %d", which, config.getFailureActionValue());
     }
@@ -219,16 +204,11 @@ final class ServiceSpecRules {
         config.hasProgressDeadline(),
         config.getProgressDeadline(),
         SpecLimits.PROGRESS_DEADLINE_MIN);
-    if (config.getCanary() < 0) {
-      throw invalid("%s-canary %s is too large", which, Long.toUnsignedString(config.getCanary()));
-    }
+    SpecLimits.checkUnsigned(which + "-canary", config.getCanary());
     if (which.equals("rollback") && config.getCanary() != 0) {
       throw invalid("a rollback has no canaries: leave its canary out, got %d", config.getCanary());
     }
-    if (config.getParallelism() < 0) {
-      throw invalid(
-          "%s-parallelism %s is too large", which, Long.toUnsignedString(config.getParallelism()));
-    }
+    SpecLimits.checkUnsigned(which + "-parallelism", config.getParallelism());
   }
 
   private record Published(Protocol protocol, int port) {}
@@ -237,10 +217,7 @@ final class ServiceSpecRules {
     if (endpoint.getMode() == EndpointMode.UNRECOGNIZED) {
       throw invalid("unknown endpoint mode %d: use vip or dnsrr", endpoint.getModeValue());
     }
-    if (endpoint.getPortsCount() > SpecLimits.PORTS) {
-      throw invalid(
-          "%d published ports exceed the limit of %d", endpoint.getPortsCount(), SpecLimits.PORTS);
-    }
+    SpecLimits.checkCount(endpoint.getPortsCount(), "published ports", SpecLimits.PORTS);
     var published = new HashSet<Published>();
     for (var port : endpoint.getPortsList()) {
       checkPort(port);

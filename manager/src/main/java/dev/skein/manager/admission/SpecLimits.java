@@ -1,14 +1,14 @@
 package dev.skein.manager.admission;
 
+import com.google.protobuf.Message;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.state.Limits;
 import java.time.Duration;
 
 /// Limits on specs.
-///
-/// @param replicasMax maximum replicas of one service
-public record SpecLimits(long replicasMax) {
-  /// The limits that managers use.
-  public static final SpecLimits DEFAULT = new SpecLimits(100_000);
+public final class SpecLimits {
+  /// Maximum replicas of one service.
+  public static final long REPLICAS = 100_000;
 
   /// Maximum tasks that all services together may ask for. The rest of the state's capacity is for
   /// tasks that are being replaced, and for history.
@@ -49,9 +49,36 @@ public record SpecLimits(long replicasMax) {
   /// Smallest memory limit or reservation, in bytes (SwarmKit's).
   static final long MEMORY_BYTES_MIN = 4L << 20;
 
-  public SpecLimits {
-    if (replicasMax < 1) {
-      throw new IllegalArgumentException("replicasMax " + replicasMax + " is less than 1");
+  private SpecLimits() {}
+
+  /// @param what a plural, such as `networks`
+  static void checkCount(int count, String what, int limit) throws Rejection {
+    if (count > limit) {
+      throw Rejection.invalid("%d %s exceed the limit of %d", count, what, limit);
+    }
+  }
+
+  /// @param whose `node` or `cluster`
+  static void checkSize(String whose, Message spec) throws Rejection {
+    if (spec.getSerializedSize() > SPEC_BYTES) {
+      throw Rejection.invalid(
+          "the %s's spec of %d bytes exceeds the limit of %d",
+          whose, spec.getSerializedSize(), SPEC_BYTES);
+    }
+  }
+
+  /// Such a field is unsigned on the wire: -1 from a client is a huge number, negative in Java.
+  static void checkUnsigned(String name, long value) throws Rejection {
+    if (value < 0) {
+      throw Rejection.invalid("%s %s is too large", name, Long.toUnsignedString(value));
+    }
+  }
+
+  /// Refuses an unsigned number of replicas below `least` or above [#REPLICAS].
+  static void checkReplicas(String name, long value, int least) throws Rejection {
+    if (value < least || value > REPLICAS) {
+      throw Rejection.invalid(
+          "%s %s must be between %d and %d", name, Long.toUnsignedString(value), least, REPLICAS);
     }
   }
 }

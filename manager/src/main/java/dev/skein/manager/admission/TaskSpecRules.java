@@ -101,11 +101,9 @@ final class TaskSpecRules {
         throw invalid("ContainerSpec: invalid environment variable '%s': must be NAME=value", name);
       }
     }
-    for (var argument : spec.getCommandList()) {
-      checkNoNul(argument);
-    }
-    for (var argument : spec.getArgsList()) {
-      checkNoNul(argument);
+    if (Stream.concat(spec.getCommandList().stream(), spec.getArgsList().stream())
+        .anyMatch(argument -> argument.indexOf(0) >= 0)) {
+      throw invalid("ContainerSpec: an argument holds a zero byte");
     }
     if (!spec.getStopSignal().isEmpty() && !SIGNAL.matcher(spec.getStopSignal()).matches()) {
       throw invalid(
@@ -119,13 +117,7 @@ final class TaskSpecRules {
           "ContainerSpec: the working directory '%s' is invalid: it needs to be an absolute path",
           directory);
     }
-    Durations.check("stop-grace-period", spec.hasStopGracePeriod(), spec.getStopGracePeriod());
-  }
-
-  private static void checkNoNul(String argument) throws Rejection {
-    if (argument.indexOf(0) >= 0) {
-      throw invalid("ContainerSpec: an argument holds a zero byte");
-    }
+    Durations.check("stop-grace-period", spec.getStopGracePeriod());
   }
 
   private static void checkResources(ResourceRequirements resources) throws Rejection {
@@ -160,17 +152,14 @@ final class TaskSpecRules {
       throw invalid(
           "unknown restart condition %d: use none, on-failure or any", policy.getConditionValue());
     }
-    Durations.check("restart-delay", policy.hasDelay(), policy.getDelay());
-    Durations.check("restart-window", policy.hasWindow(), policy.getWindow());
+    Durations.check("restart-delay", policy.getDelay());
+    Durations.check("restart-window", policy.getWindow());
     checkBackoff(policy);
-    if (policy.getMaxAttempts() < 0) {
-      throw invalid(
-          "restart-max-attempts %s is too large", Long.toUnsignedString(policy.getMaxAttempts()));
-    }
+    SpecLimits.checkUnsigned("restart-max-attempts", policy.getMaxAttempts());
   }
 
   private static void checkBackoff(RestartPolicy policy) throws Rejection {
-    Durations.check("restart-backoff", policy.hasMaxDelay(), policy.getMaxDelay());
+    Durations.check("restart-backoff", policy.getMaxDelay());
     var delay = Defaults.restartDelay(policy);
     if (policy.hasMaxDelay() && Times.duration(policy.getMaxDelay()).compareTo(delay) < 0) {
       throw invalid(

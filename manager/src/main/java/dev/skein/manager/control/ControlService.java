@@ -3,7 +3,6 @@ package dev.skein.manager.control;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
-import dev.skein.manager.fact.Slot;
 import dev.skein.manager.query.EventFilter;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.Listing;
@@ -60,14 +59,13 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
-import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -87,10 +85,6 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           ControlGrpc.getRemoveObjectMethod());
 
   private static final int EVENTS_PER_BATCH = 256;
-
-  // Stands for "never" in time differences.
-  private static final Instant FAR = Instant.parse("9999-12-31T00:00:00Z");
-  private static final Duration DAY = Duration.ofDays(1);
 
   /// Answers [ControlGrpc.ControlImplBase#logs].
   @FunctionalInterface
@@ -177,14 +171,13 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void list(ListRequest request, StreamObserver<ListResponse> observer) {
-    var stream = new ServerStream<>(observer, () -> {});
-    stream(stream, () -> Listing.send(Answer.await(store.read()), request, peers, stream::send));
+    stream(
+        observer, stream -> Listing.send(Answer.await(store.read()), request, peers, stream::send));
   }
 
   @Override
   public void events(EventsRequest request, StreamObserver<Event> observer) {
-    var stream = new ServerStream<>(observer, events::wake);
-    stream(stream, () -> sendEvents(request, stream));
+    stream(observer, stream -> sendEvents(request, stream));
   }
 
   private void sendEvents(EventsRequest request, ServerStream<Event> stream)
@@ -203,8 +196,8 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         stream.send(Event.newBuilder().setIndex(passed).build());
       }
       // Kept events are sent even after the end time. Then an empty batch ends the stream.
-      var left = nanosUntil(filter.until());
-      var batch = cursor.next(EVENTS_PER_BATCH, Math.min(left, EventLog.LOOK_NANOS));
+      var left = TimeUnit.NANOSECONDS.convert(clock.instant().until(filter.until()));
+      var batch = cursor.next(EVENTS_PER_BATCH, Math.clamp(left, 0, EventLog.LOOK_NANOS));
       if (batch.isEmpty() && left <= 0) {
         return;
       }
@@ -223,14 +216,6 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     return request.hasSince() ? events.fromOldest() : events.from(now);
   }
 
-  private long nanosUntil(Instant end) {
-    var left = Duration.between(clock.instant(), end.isBefore(FAR) ? end : FAR);
-    if (left.isNegative()) {
-      return 0;
-    }
-    return left.compareTo(DAY) < 0 ? left.toNanos() : DAY.toNanos();
-  }
-
   @Override
   public void logs(LogsRequest request, StreamObserver<LogsResponse> observer) {
     logs.logs(request, observer);
@@ -242,7 +227,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = Answer.await(store.read());
-          var view = new StatsView(state, stats.fresh(), Slot::taskName);
+          var view = new StatsView(state, stats.fresh());
           return switch (request.getKind()) {
             case OBJECT_KIND_NODE -> view.of(Lookup.node(state, request.getRef()));
             case OBJECT_KIND_SERVICE -> view.of(Lookup.service(state, request.getRef()));
@@ -256,26 +241,27 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   @FunctionalInterface
-  private interface StreamWork {
-    void send() throws StatusException, InterruptedException;
+  private interface StreamWork<T> {
+    void send(ServerStream<T> stream) throws StatusException, InterruptedException;
   }
 
-  private void stream(ServerStream<?> stream, StreamWork work) {
+  private <T> void stream(StreamObserver<T> observer, StreamWork<T> work) {
+    var stream = new ServerStream<>(observer);
     streams.execute(
         Context.current()
             .wrap(
                 () -> {
                   try {
-                    work.send();
-                    stream.complete();
+                    work.send(stream);
+                    observer.onCompleted();
 
                   } catch (StatusException failure) {
-                    stream.fail(failure);
+                    observer.onError(failure);
                   } catch (CancellationException gone) {
                     // The client has disconnected.
                   } catch (InterruptedException stopping) {
                     Thread.currentThread().interrupt();
-                    stream.fail(stopping());
+                    observer.onError(stopping());
                   }
                 }));
   }

@@ -8,19 +8,11 @@ import java.util.concurrent.CancellationException;
 /// one thread may send. Must be created on the call's own thread, before its method returns.
 final class ServerStream<T> {
   private final ServerCallStreamObserver<T> observer;
-  private final Runnable ended;
 
-  /// @param ended called on a gRPC thread when the client cancels
-  ServerStream(StreamObserver<T> observer, Runnable ended) {
+  ServerStream(StreamObserver<T> observer) {
     this.observer = (ServerCallStreamObserver<T>) observer;
-    this.ended = ended;
     this.observer.setOnReadyHandler(this::wake);
-    this.observer.setOnCancelHandler(this::cancelled);
-  }
-
-  private void cancelled() {
-    wake();
-    ended.run();
+    this.observer.setOnCancelHandler(this::wake);
   }
 
   private synchronized void wake() {
@@ -44,13 +36,5 @@ final class ServerStream<T> {
       }
     }
     observer.onNext(message);
-  }
-
-  void complete() {
-    observer.onCompleted();
-  }
-
-  void fail(Throwable status) {
-    observer.onError(status);
   }
 }

@@ -7,14 +7,12 @@ import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
-import dev.skein.proto.v1.GenericLimits;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
-import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
@@ -150,21 +148,15 @@ public final class TaskContent {
             .thenComparing(each -> each.getNamedResourceSpec().getKind())
             .thenComparing(each -> each.getNamedResourceSpec().getValue()));
     return ResourceRequirements.newBuilder()
-        .setLimits(GenericLimits.newBuilder().mergeFrom(resources.getLimits()))
+        .setLimits(resources.getLimits())
         .setReservations(
-            Resources.newBuilder()
-                .mergeFrom(reserved)
-                .clearGenericResources()
-                .addAllGenericResources(generic))
+            reserved.toBuilder().clearGenericResources().addAllGenericResources(generic))
         .build();
   }
 
   private static EndpointSpec content(EndpointSpec endpoint) {
-    var content = Defaults.endpoint(endpoint).toBuilder().clearPorts();
-    for (var port : endpoint.getPortsList()) {
-      content.addPorts(content(port));
-    }
-    return content.build();
+    var ports = endpoint.getPortsList().stream().map(TaskContent::content).toList();
+    return Defaults.endpoint(endpoint).toBuilder().clearPorts().addAllPorts(ports).build();
   }
 
   private static PortConfig content(PortConfig port) {

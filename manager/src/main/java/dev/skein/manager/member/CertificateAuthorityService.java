@@ -144,7 +144,7 @@ public final class CertificateAuthorityService
     }
     var problem = addr.isEmpty() ? null : ReportedAddress.problem(state, addr, "");
     if (problem != null) {
-      throw Status.INVALID_ARGUMENT.withDescription(problem).asException();
+      throw Rejection.invalid("%s", problem);
     }
     var availability =
         request.getAvailability() == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED

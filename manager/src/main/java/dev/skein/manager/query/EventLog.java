@@ -10,9 +10,8 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 
 /// The cluster's latest events, in memory and bounded. Every manager keeps a log from its start, so
 /// that a new leader knows earlier events. Readers hold cursors; a reader that is too slow gets an
@@ -26,8 +25,6 @@ public final class EventLog implements AutoCloseable {
 
   private final int capacity;
   private final InstantSource clock;
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition grown = lock.newCondition();
   private final ArrayDeque<Event> events = new ArrayDeque<>();
   private final Watch watch;
   // Events ever added, plus one for each gap; `events` holds the latest.
@@ -37,6 +34,8 @@ public final class EventLog implements AutoCloseable {
   // The Raft index of the last commit that was seen.
   private long seen;
   private boolean closed;
+  // Opens when `added` grows or the log closes.
+  private CountDownLatch grown = new CountDownLatch(1);
 
   /// Follows the store on its own thread until closed.
   ///
@@ -58,7 +57,7 @@ public final class EventLog implements AutoCloseable {
     try {
       while (true) {
         switch (watch.take()) {
-          case Commit commit -> append(commit);
+          case Commit commit -> append(commit.index(), Events.of(commit, clock.instant()));
           case Resync(var after) -> gap(after.index());
         }
       }
@@ -69,34 +68,29 @@ public final class EventLog implements AutoCloseable {
     }
   }
 
-  private void append(Commit commit) {
-    var fresh = Events.of(commit, clock.instant());
-    lock.lock();
-    try {
-      while (!events.isEmpty() && events.size() + fresh.size() > capacity) {
-        completeAfter = events.removeFirst().getIndex();
-      }
-      events.addAll(fresh);
-      added += fresh.size();
-      seen = commit.index();
-      grown.signalAll();
-    } finally {
-      lock.unlock();
+  private synchronized void append(long index, List<Event> fresh) {
+    while (!events.isEmpty() && events.size() + fresh.size() > capacity) {
+      completeAfter = events.removeFirst().getIndex();
+    }
+    events.addAll(fresh);
+    seen = index;
+    if (!fresh.isEmpty()) {
+      grow(fresh.size());
     }
   }
 
   /// Drops all events: those up to `index` are incomplete.
-  private void gap(long index) {
-    lock.lock();
-    try {
-      events.clear();
-      added++;
-      completeAfter = index;
-      seen = index;
-      grown.signalAll();
-    } finally {
-      lock.unlock();
-    }
+  private synchronized void gap(long index) {
+    events.clear();
+    completeAfter = index;
+    seen = index;
+    grow(1);
+  }
+
+  private void grow(int count) {
+    added += count;
+    grown.countDown();
+    grown = new CountDownLatch(1);
   }
 
   /// A reader's position in the log.
@@ -115,11 +109,8 @@ public final class EventLog implements AutoCloseable {
 
     /// A Raft index up to which the cursor has passed all events.
     public long passed() {
-      lock.lock();
-      try {
+      synchronized (EventLog.this) {
         return Math.max(after, position == added ? seen : passed);
-      } finally {
-        lock.unlock();
       }
     }
 
@@ -128,110 +119,79 @@ public final class EventLog implements AutoCloseable {
     ///
     /// @throws Rejection if events were dropped before they were read
     public List<Event> next(int most, long waitNanos) throws Rejection, InterruptedException {
-      lock.lock();
-      try {
-        var left = waitNanos;
-        while (position == added && !closed) {
-          if (left <= 0) {
-            return List.of();
-          }
-          left = grown.awaitNanos(left);
+      CountDownLatch awaited;
+      synchronized (EventLog.this) {
+        if (position != added || closed) {
+          return take(most);
         }
-        var first = added - events.size();
-        if (position < first) {
-          throw Rejection.exhausted(
-              "events came faster than they were read, and some are lost: start again");
-        }
-        var batch = new ArrayList<Event>();
-        var unread = events.stream().skip(position - first).iterator();
-        while (batch.size() < most && unread.hasNext()) {
-          var event = unread.next();
-          position++;
-          passed = event.getIndex() - 1;
-          if (event.getIndex() > after) {
-            batch.add(event);
-          }
-        }
-        return batch;
-      } finally {
-        lock.unlock();
+        awaited = grown;
       }
+      var _ = awaited.await(waitNanos, TimeUnit.NANOSECONDS);
+      synchronized (EventLog.this) {
+        return take(most);
+      }
+    }
+
+    private List<Event> take(int most) throws Rejection {
+      var first = added - events.size();
+      if (position < first) {
+        throw Rejection.exhausted(
+            "events came faster than they were read, and some are lost: start again");
+      }
+      var batch = new ArrayList<Event>();
+      var unread = events.stream().skip(position - first).iterator();
+      while (batch.size() < most && unread.hasNext()) {
+        var event = unread.next();
+        position++;
+        passed = event.getIndex() - 1;
+        if (event.getIndex() > after) {
+          batch.add(event);
+        }
+      }
+      return batch;
     }
   }
 
   /// Starts at the first kept event after a Raft index.
-  public Cursor from(long index) {
-    lock.lock();
-    try {
-      var position = added - events.size();
-      for (var event : events) {
-        if (event.getIndex() > index) {
-          break;
-        }
-        position++;
+  public synchronized Cursor from(long index) {
+    var position = added - events.size();
+    for (var event : events) {
+      if (event.getIndex() > index) {
+        break;
       }
-      return new Cursor(position, index);
-    } finally {
-      lock.unlock();
+      position++;
     }
+    return new Cursor(position, index);
   }
 
   /// Starts at the oldest kept event.
-  public Cursor fromOldest() {
-    lock.lock();
-    try {
-      return new Cursor(added - events.size(), 0);
-    } finally {
-      lock.unlock();
-    }
+  public synchronized Cursor fromOldest() {
+    return new Cursor(added - events.size(), 0);
   }
 
   /// Starts at the first event after a Raft index.
   ///
   /// @throws Rejection if events after this index are no longer kept
-  public Cursor after(long index) throws Rejection {
-    lock.lock();
-    try {
-      if (index < completeAfter) {
-        throw Rejection.precondition(
-            "the events after index %d are no longer in memory, only those after %d: use --since",
-            index, completeAfter);
-      }
-      return from(index);
-    } finally {
-      lock.unlock();
+  public synchronized Cursor after(long index) throws Rejection {
+    if (index < completeAfter) {
+      throw Rejection.precondition(
+          "the events after index %d are no longer in memory, only those after %d: use --since",
+          index, completeAfter);
     }
+    return from(index);
   }
 
-  public boolean isClosed() {
-    lock.lock();
-    try {
-      return closed;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /// Wakes all readers.
-  public void wake() {
-    lock.lock();
-    try {
-      grown.signalAll();
-    } finally {
-      lock.unlock();
-    }
+  public synchronized boolean isClosed() {
+    return closed;
   }
 
   /// Closes the log and ends all readers.
   @Override
   public void close() {
     watch.close();
-    lock.lock();
-    try {
+    synchronized (this) {
       closed = true;
-      grown.signalAll();
-    } finally {
-      lock.unlock();
+      grown.countDown();
     }
   }
 }

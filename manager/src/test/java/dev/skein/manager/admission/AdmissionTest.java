@@ -54,8 +54,7 @@ class AdmissionTest {
 
   private final InMemoryStore store = new InMemoryStore();
   private final List<PeerStatus> peers = new ArrayList<>();
-  private final Admission admission =
-      new Admission(SpecLimits.DEFAULT, () -> peers, new SecureRandom());
+  private final Admission admission = new Admission(() -> peers, new SecureRandom());
   private int created;
 
   @BeforeEach

@@ -13,7 +13,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ContainerRulesTest {
-  private final ServiceSpecRules rules = new ServiceSpecRules(SpecLimits.DEFAULT);
 
   private static ServiceSpec service(String task) throws Exception {
     return TextFormat.parse("name: 'web' task_template {" + task + "}", ServiceSpec.class);
@@ -50,7 +49,7 @@ class ContainerRulesTest {
           """)
   void invalidSettingsAreRefusedWithTheReason(String settings, String reason) throws Exception {
     var spec = container(settings);
-    assertThatThrownBy(() -> rules.check(spec))
+    assertThatThrownBy(() -> ServiceSpecRules.check(spec))
         .isInstanceOf(Rejection.class)
         .hasMessageContaining(reason);
   }
@@ -65,7 +64,7 @@ class ContainerRulesTest {
         "mounts {type: MOUNT_TYPE_VOLUME source: '{{.Node.Hostname}}-{{.Task.Slot}}' target: '/b'}"
       })
   void whatStackFilesHaveIsAdmitted(String settings) throws Exception {
-    assertThatNoException().isThrownBy(() -> rules.check(container(settings)));
+    assertThatNoException().isThrownBy(() -> ServiceSpecRules.check(container(settings)));
   }
 
   @Test
@@ -78,7 +77,7 @@ class ContainerRulesTest {
                 networks {aliases: 'db{{.Task.Slot}}' driver_opts {key: 'a' value: 'b'}}
                 resources {limits {pids: -1}}
                 """));
-    rules.check(spec);
+    ServiceSpecRules.check(spec);
     assertThat(String.join("; ", LikelyMistakes.in(spec)))
         .contains("never runs", "no DNS name", "option a has no effect");
   }
@@ -86,7 +85,7 @@ class ContainerRulesTest {
   @Test
   void aProcessHasNoSettingsOfContainers() throws Exception {
     var spec = service("runtime: 'process' container_spec {args: 'true' read_only: true}");
-    assertThatThrownBy(() -> rules.check(spec))
+    assertThatThrownBy(() -> ServiceSpecRules.check(spec))
         .hasMessageContaining("only containers have the setting 'read-only'");
   }
 

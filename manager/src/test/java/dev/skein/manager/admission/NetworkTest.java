@@ -43,8 +43,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Networks from their admission to the addresses of tasks, with the real planners.
 class NetworkTest {
-  private final Admission admission =
-      new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
+  private final Admission admission = new Admission(List::of, new SecureRandom());
   private final World world = new World();
   private int ids;
 

@@ -29,8 +29,7 @@ class ScaleAdmissionTest {
       Autoscale.newBuilder().setMin(2).setMax(5).setTargetCpu(70).build();
 
   private final World world = new World();
-  private final Admission admission =
-      new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
+  private final Admission admission = new Admission(List::of, new SecureRandom());
 
   private List<Change> admitted(Mutation mutation) {
     return assertDoesNotThrow(() -> admission.admit(world.state(), mutation)).changes();

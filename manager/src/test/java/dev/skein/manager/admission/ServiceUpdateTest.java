@@ -27,8 +27,7 @@ class ServiceUpdateTest {
   private static final Instant NOW = Instant.parse("2026-01-02T03:04:05Z");
 
   private final InMemoryStore store = new InMemoryStore();
-  private final Admission admission =
-      new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
+  private final Admission admission = new Admission(List::of, new SecureRandom());
 
   private Admission.Admitted admit(Mutation mutation) throws Rejection {
     var admitted = admission.admit(store.state(), mutation);

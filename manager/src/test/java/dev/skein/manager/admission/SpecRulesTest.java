@@ -27,12 +27,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SpecRulesTest {
-  private static final ServiceSpecRules RULES = new ServiceSpecRules(new SpecLimits(1_000));
 
   @ParameterizedTest
   @ValueSource(strings = {"web", "a", "A1", "my-web_2", "0"})
   void namesOfLettersDigitsDashesAndUnderscoresAreTaken(String name) throws Rejection {
-    assertThatNoException().isThrownBy(() -> RULES.check(Specs.named(name)));
+    assertThatNoException().isThrownBy(() -> ServiceSpecRules.check(Specs.named(name)));
   }
 
   @ParameterizedTest
@@ -43,15 +42,16 @@ class SpecRulesTest {
 
   @Test
   void aNameOf63CharactersIsTheLongest() throws Rejection {
-    RULES.check(Specs.named("a".repeat(63)));
+    ServiceSpecRules.check(Specs.named("a".repeat(63)));
     assertThat(refusal(Specs.named("a".repeat(64)))).contains("63 characters or fewer", "has 64");
   }
 
   @Test
   void replicasHaveAConfiguredLimit() throws Rejection {
-    RULES.check(replicas(0));
-    RULES.check(replicas(1_000));
-    assertThat(refusal(replicas(1_001))).isEqualTo("replicas 1001 must be between 0 and 1000");
+    ServiceSpecRules.check(replicas(0));
+    ServiceSpecRules.check(replicas(100_000));
+    assertThat(refusal(replicas(100_001)))
+        .isEqualTo("replicas 100001 must be between 0 and 100000");
     assertThat(refusal(replicas(-1))).contains("18446744073709551615");
   }
 
@@ -158,7 +158,7 @@ class SpecRulesTest {
             + "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
       })
   void imagesAreReferences(String image) throws Rejection {
-    assertThatNoException().isThrownBy(() -> RULES.check(withImage(image)));
+    assertThatNoException().isThrownBy(() -> ServiceSpecRules.check(withImage(image)));
   }
 
   @ParameterizedTest
@@ -199,7 +199,7 @@ class SpecRulesTest {
     assertThatNoException()
         .isThrownBy(
             () ->
-                RULES.check(
+                ServiceSpecRules.check(
                     publishing(
                         "web",
                         ingress(80, 80),
@@ -210,7 +210,7 @@ class SpecRulesTest {
 
   @Test
   void dnsrrAllowsHostPortsOnly() throws Rejection {
-    RULES.check(dnsrr(publishing("web", host(80, 80))));
+    ServiceSpecRules.check(dnsrr(publishing("web", host(80, 80))));
     assertThat(refusal(dnsrr(publishing("web", ingress(80, 80)))))
         .contains("port 80 published with ingress mode can't be used with dnsrr mode");
   }
@@ -232,7 +232,7 @@ class SpecRulesTest {
   void aRolloutHasADeadlineAndOnlyAnUpdateHasCanaries() throws Rejection {
     var deadline = Specs.web().toBuilder();
     deadline.getUpdateConfigBuilder().setProgressDeadline(seconds(1)).setCanary(2);
-    RULES.check(deadline.build());
+    ServiceSpecRules.check(deadline.build());
     deadline.getUpdateConfigBuilder().setProgressDeadline(seconds(0));
     assertThat(refusal(deadline.build()))
         .contains("update-progress-deadline of 0s is shorter than 1s");
@@ -244,30 +244,30 @@ class SpecRulesTest {
   @Test
   void aBudgetOfZeroNeedsStartFirstBothWays() throws Rejection {
     var spec = Specs.web().toBuilder().setMaxUnavailable(1);
-    RULES.check(spec.build());
+    ServiceSpecRules.check(spec.build());
     spec.setMaxUnavailable(0);
     spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
     assertThat(refusal(spec.build())).contains("--rollback-order start-first");
     spec.getRollbackConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
-    RULES.check(spec.build());
-    assertThat(refusal(spec.setMaxUnavailable(1_001).build()))
-        .isEqualTo("max-unavailable 1001 must be between 0 and 1000");
+    ServiceSpecRules.check(spec.build());
+    assertThat(refusal(spec.setMaxUnavailable(100_001).build()))
+        .isEqualTo("max-unavailable 100001 must be between 0 and 100000");
   }
 
   @Test
   void aJobHasCountsFromOneAndNothingOfARollout() throws Rejection {
     var job = Specs.web().toBuilder();
-    job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(1_000).setMaxConcurrent(1);
-    RULES.check(job.build());
+    job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(100_000).setMaxConcurrent(1);
+    ServiceSpecRules.check(job.build());
     assertThat(refusal(job.clone().setMaxUnavailable(1).build()))
         .contains("max-unavailable is not supported for jobs");
     assertThat(refusal(job.clone().setUpdateConfig(UpdateConfig.getDefaultInstance()).build()))
         .contains("update and rollback configuration is not supported for jobs");
     job.getModeBuilder().getReplicatedJobBuilder().setMaxConcurrent(0);
     assertThat(refusal(job.build()))
-        .isEqualTo("max-concurrent 0 of a job must be between 1 and 1000");
-    job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(1_001);
-    assertThat(refusal(job.build())).contains("replicas 1001 of a job");
+        .isEqualTo("max-concurrent 0 of a job must be between 1 and 100000");
+    job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(100_001);
+    assertThat(refusal(job.build())).contains("replicas 100001 of a job");
   }
 
   @Test
@@ -277,8 +277,8 @@ class SpecRulesTest {
     assertThat(refusal(job.build()))
         .contains("only jobs have a schedule: web is replicated", "replicated-job or global-job");
     job.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(0);
-    RULES.check(job.build());
-    RULES.check(job.clone().clearSchedule().build());
+    ServiceSpecRules.check(job.build());
+    ServiceSpecRules.check(job.clone().clearSchedule().build());
     assertThat(refusal(expression(job, "*/5 * 32 * *")))
         .contains("\"32\", the day of the month of schedule", "Value 32 is out of range", "1-31");
     assertThat(refusal(expression(job, "0 0 30 FEB *"))).contains("never comes");
@@ -298,7 +298,7 @@ class SpecRulesTest {
     for (var i = 0; i < 20; i++) {
       spec.putLabels("label" + i, "x".repeat(4_000));
     }
-    assertThatThrownBy(() -> RULES.check(spec.build()))
+    assertThatThrownBy(() -> ServiceSpecRules.check(spec.build()))
         .isInstanceOfSatisfying(
             Rejection.class,
             rejection -> assertThat(rejection.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED));
@@ -336,7 +336,7 @@ class SpecRulesTest {
 
   private static String refusal(ServiceSpec spec) {
     try {
-      RULES.check(spec);
+      ServiceSpecRules.check(spec);
       return "accepted";
     } catch (Rejection rejection) {
       return String.valueOf(rejection.getMessage());

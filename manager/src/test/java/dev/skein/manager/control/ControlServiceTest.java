@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
-import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
@@ -131,10 +130,7 @@ class ControlServiceTest {
         new ControlService(
             store,
             new Mutations(
-                store,
-                new Admission(SpecLimits.DEFAULT, () -> PEERS, random),
-                InstantSource.fixed(NOW),
-                threads),
+                store, new Admission(() -> PEERS, random), InstantSource.fixed(NOW), threads),
             () -> PEERS,
             nodeId -> {
               successors.add(nodeId);
@@ -243,7 +239,7 @@ class ControlServiceTest {
 
   @Test
   void aChangeThatWaitedPastItsDeadlineIsNotBegun() throws Exception {
-    var admission = new Admission(SpecLimits.DEFAULT, () -> PEERS, new SecureRandom());
+    var admission = new Admission(() -> PEERS, new SecureRandom());
     var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
     var request = CreateServiceRequest.newBuilder().setSpec(Specs.web()).build();
     // An expired deadline schedules nothing on the pool.
@@ -281,7 +277,7 @@ class ControlServiceTest {
   }
 
   private void commitAs(int role, Mutation mutation) throws Exception {
-    var admission = new Admission(SpecLimits.DEFAULT, () -> PEERS, new SecureRandom());
+    var admission = new Admission(() -> PEERS, new SecureRandom());
     var mutations = new Mutations(store, admission, InstantSource.fixed(NOW), threads);
     var alice = Principal.newBuilder().setUser("tls=CN=alice").setRoleValue(role).build();
     Context.ROOT.withValue(Principals.CURRENT, alice).call(() -> mutations.commit(mutation));

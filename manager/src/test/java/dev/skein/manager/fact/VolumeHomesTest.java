@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
-import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.schedule.PlacementReasons;
@@ -151,9 +150,7 @@ class VolumeHomesTest {
 
   /// Admits and commits a command, and returns its warnings.
   private List<String> command(Mutation mutation) throws Rejection {
-    var admitted =
-        new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom())
-            .admit(world.state(), mutation);
+    var admitted = new Admission(List::of, new SecureRandom()).admit(world.state(), mutation);
     admitted.changes().forEach(world::change);
     return admitted.warnings();
   }

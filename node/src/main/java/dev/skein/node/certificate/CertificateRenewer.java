@@ -10,9 +10,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -53,12 +52,11 @@ public final class CertificateRenewer implements AutoCloseable {
   private final InstantSource clock;
   private final RandomGenerator random;
   private final Thread thread;
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition wake = lock.newCondition();
+  // Cuts a wait short: a renewal was asked for, or this was closed.
+  private final Semaphore wake = new Semaphore(0);
   private final Object storing = new Object();
   // Why the last attempt failed, as logged. Renewer thread only.
   private String told = "";
-  private boolean asked;
   private volatile boolean closed;
 
   /// @param manager connects to any manager; called for each attempt
@@ -87,25 +85,14 @@ public final class CertificateRenewer implements AutoCloseable {
 
   /// Renews now.
   public void renewNow() {
-    lock.lock();
-    try {
-      asked = true;
-      wake.signalAll();
-    } finally {
-      lock.unlock();
-    }
+    wake.release();
   }
 
   /// No certificate is written afterwards: a node that leaves the swarm deletes the file next.
   @Override
   public void close() {
-    lock.lock();
-    try {
-      closed = true;
-      wake.signalAll();
-    } finally {
-      lock.unlock();
-    }
+    closed = true;
+    wake.release();
     synchronized (storing) {
       thread.interrupt();
     }
@@ -235,37 +222,23 @@ public final class CertificateRenewer implements AutoCloseable {
   ///
   /// @return false once closed
   private boolean awaitTime(Instant time) throws InterruptedException {
-    lock.lock();
-    try {
-      while (!closed && !asked && !isOutOfDate()) {
-        var left = Duration.between(clock.instant(), time);
-        if (!left.isPositive()) {
-          break;
-        }
-        var step = left.compareTo(LOOK_AGAIN) < 0 ? left : LOOK_AGAIN;
-        var _ = wake.await(step.toNanos(), TimeUnit.NANOSECONDS);
+    while (!closed && !isOutOfDate()) {
+      var left = Duration.between(clock.instant(), time);
+      var step = left.compareTo(LOOK_AGAIN) < 0 ? left : LOOK_AGAIN;
+      if (!left.isPositive() || wake.tryAcquire(step.toNanos(), TimeUnit.NANOSECONDS)) {
+        break;
       }
-      asked = false;
-      return !closed;
-    } finally {
-      lock.unlock();
     }
+    wake.drainPermits();
+    return !closed;
   }
 
   /// Waits for `length`, whatever the wall clock does, or until a request.
   ///
   /// @return false once closed
   private boolean pause(Duration length) throws InterruptedException {
-    lock.lock();
-    try {
-      var left = length.toNanos();
-      while (!closed && !asked && left > 0) {
-        left = wake.awaitNanos(left);
-      }
-      asked = false;
-      return !closed;
-    } finally {
-      lock.unlock();
-    }
+    var _ = wake.tryAcquire(length.toNanos(), TimeUnit.NANOSECONDS);
+    wake.drainPermits();
+    return !closed;
   }
 }

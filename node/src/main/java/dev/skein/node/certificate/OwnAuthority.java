@@ -21,28 +21,15 @@ import java.util.function.Supplier;
 /// or with wrong clocks), no manager could become the leader that renews them. But each has the
 /// root's key in its state. This opens no new hole: anyone with a manager's disk has that key and
 /// could issue any certificate.
-public final class OwnAuthority {
-
-  private final DaemonFiles files;
-  private final Supplier<NodeRecord> record;
-  private final Supplier<ClusterState> replica;
-  private final InstantSource clock;
-  private final SecureRandom random;
-
-  /// @param replica the state applied by the manager on this node; empty if none runs, or if it has
-  ///     not heard from a leader since its start
-  public OwnAuthority(
-      DaemonFiles files,
-      Supplier<NodeRecord> record,
-      Supplier<ClusterState> replica,
-      InstantSource clock,
-      SecureRandom random) {
-    this.files = files;
-    this.record = record;
-    this.replica = replica;
-    this.clock = clock;
-    this.random = random;
-  }
+///
+/// @param replica the state applied by the manager on this node; empty if none runs, or if it has
+///     not heard from a leader since its start
+public record OwnAuthority(
+    DaemonFiles files,
+    Supplier<NodeRecord> record,
+    Supplier<ClusterState> replica,
+    InstantSource clock,
+    SecureRandom random) {
 
   /// Issues an identity with a new key to replace `present`.
   ///

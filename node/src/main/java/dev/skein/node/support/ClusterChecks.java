@@ -3,6 +3,7 @@ package dev.skein.node.support;
 import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
 import static dev.skein.node.support.Findings.skipped;
+import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.query.explain.ServiceExplanation;
@@ -18,7 +19,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /// Judges the replicated state. Pure.
 final class ClusterChecks {
@@ -94,7 +94,7 @@ final class ClusterChecks {
       return ok("versions", "all nodes run " + nodes.firstKey());
     }
     var seen = new StringJoiner("; ");
-    nodes.forEach((version, names) -> seen.add(version + " on " + some(names)));
+    nodes.forEach((version, names) -> seen.add(version + " on " + some(names, NAMES_MAX)));
     return warning(
         "versions",
         seen + ". Bring all nodes to one version: \"skein swarm upgrade --package FILE\".");
@@ -110,11 +110,7 @@ final class ClusterChecks {
     return names.isEmpty()
         ? ok("services", "all are as desired")
         : warning(
-            "services", "not as desired: " + some(names) + ". Run \"skein service explain NAME\".");
-  }
-
-  private static String some(List<String> names) {
-    return names.stream().sorted().limit(NAMES_MAX).collect(Collectors.joining(", "))
-        + (names.size() > NAMES_MAX ? " and " + (names.size() - NAMES_MAX) + " more" : "");
+            "services",
+            "not as desired: " + some(names, NAMES_MAX) + ". Run \"skein service explain NAME\".");
   }
 }

@@ -5,6 +5,7 @@ import dev.skein.proto.v1.Diagnosis.Severity;
 import io.grpc.Status;
 import java.net.ConnectException;
 import java.net.NoRouteToHostException;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeoutException;
 
@@ -35,6 +36,13 @@ final class Findings {
     return finding.toBuilder().setNode(node).build();
   }
 
+  /// The first names in alphabetical order, and how many are left out.
+  static String some(List<String> names, int shownMax) {
+    var more = names.size() - shownMax;
+    return String.join(", ", names.stream().sorted().limit(shownMax).toList())
+        + (more > 0 ? " and " + more + " more" : "");
+  }
+
   /// Why something failed, in the words of its first cause.
   static String reason(Throwable failure) {
     var status = Status.fromThrowable(failure);
@@ -45,12 +53,11 @@ final class Findings {
     if (cause != null) {
       return reason(cause);
     }
-    if (failure instanceof ConnectException
-        && String.valueOf(failure.getMessage()).contains("refused")) {
+    var ofConnect = failure instanceof ConnectException ? String.valueOf(failure.getMessage()) : "";
+    if (ofConnect.contains("refused")) {
       return "connection refused";
     }
-    if (failure instanceof ConnectException
-        && String.valueOf(failure.getMessage()).contains("timed out")) {
+    if (ofConnect.contains("timed out")) {
       return "no answer in time";
     }
     if (failure instanceof NoRouteToHostException) {

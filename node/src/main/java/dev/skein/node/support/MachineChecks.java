@@ -2,6 +2,7 @@ package dev.skein.node.support;
 
 import static dev.skein.node.support.Findings.failure;
 import static dev.skein.node.support.Findings.ok;
+import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
@@ -126,14 +127,8 @@ final class MachineChecks {
       return List.of(ok("tasks", "none has lost output, a killed process or a cut ulimit"));
     }
     return warnings.entrySet().stream()
-        .map(each -> warning("tasks", some(each.getValue()) + ": " + each.getKey()))
+        .map(each -> warning("tasks", some(each.getValue(), NAMES_MAX) + ": " + each.getKey()))
         .toList();
-  }
-
-  private static String some(List<String> names) {
-    var more = names.size() - NAMES_MAX;
-    return String.join(", ", names.stream().sorted().limit(NAMES_MAX).toList())
-        + (more > 0 ? " and " + more + " more" : "");
   }
 
   /// Judges the worker's capabilities; without a worker, those that one would have.

@@ -2,7 +2,6 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
-import dev.skein.manager.admission.SpecLimits;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.rpc.Rejection;
@@ -62,8 +61,7 @@ public final class SimulatedCluster {
   private final SimulatedLog log;
   private final SimulatedUser user;
   private final SimulatedLoad load = new SimulatedLoad(this);
-  private final Admission admission =
-      new Admission(SpecLimits.DEFAULT, List::of, new SecureRandom());
+  private final Admission admission = new Admission(List::of, new SecureRandom());
   private final MoveInvariant moves = new MoveInvariant();
   private final Convergence convergence = new Convergence(this);
   private final UpdateInvariant updates = new UpdateInvariant();

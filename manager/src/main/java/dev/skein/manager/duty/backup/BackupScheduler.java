@@ -1,6 +1,6 @@
 package dev.skein.manager.duty.backup;
 
-import dev.skein.manager.duty.LeaderDuty;
+import dev.skein.manager.duty.ThreadDuty;
 import dev.skein.state.ClusterStore;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -8,23 +8,19 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 
 /// Starts the leader's scheduled backups. The due time is in the cluster's [BackupStatus], so a new
 /// leader continues the schedule, and makes up for missed times with one backup.
 
-public final class BackupScheduler implements LeaderDuty {
+public final class BackupScheduler extends ThreadDuty {
   /// A backup that takes longer is reported as failed, until it ends after all.
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  private static final long LOOK_AGAIN_SECONDS = 1;
+  private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
 
   private final ClusterStore store;
-  private final String nodeId;
+  private final ScheduledBackup scheduled;
   private final InstantSource clock;
-  private final SecureRandom random;
-  private CountDownLatch ended = new CountDownLatch(0);
 
   /// When the backups under way began, by directory. They outlive a leadership, because nothing can
   /// end a call to a mount that hangs.
@@ -33,32 +29,16 @@ public final class BackupScheduler implements LeaderDuty {
   /// @param nodeId this manager's
   public BackupScheduler(
       ClusterStore store, String nodeId, InstantSource clock, SecureRandom random) {
+    super("backup-scheduler");
     this.store = store;
-    this.nodeId = nodeId;
     this.clock = clock;
-    this.random = random;
+    scheduled = new ScheduledBackup(store, nodeId, clock, random);
   }
 
   @Override
-  public void begin() {
-    var end = new CountDownLatch(1);
-    ended = end;
-    Thread.ofVirtual().name("backup-scheduler").start(() -> runUntil(end));
-  }
-
-  @Override
-  public void end() {
-    ended.countDown();
-  }
-
-  private void runUntil(CountDownLatch end) {
-    var backup = new ScheduledBackup(store, nodeId, clock, random);
-    try {
-      while (!end.await(LOOK_AGAIN_SECONDS, TimeUnit.SECONDS)) {
-        look(backup::run);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  protected void run() {
+    while (pause(LOOK_AGAIN)) {
+      look(scheduled::run);
     }
   }
 
@@ -77,7 +57,7 @@ public final class BackupScheduler implements LeaderDuty {
     if (since == null) {
       start(directory, backup);
     } else if (Duration.between(since, now).compareTo(PATIENCE) >= 0) {
-      new ScheduledBackup(store, nodeId, clock, random).recordHanging(cluster, since);
+      scheduled.recordHanging(cluster, since);
     }
   }
 

@@ -83,8 +83,8 @@ public final class RootAuthority {
       builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(0));
       builder.addExtension(
           Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign | KeyUsage.cRLSign));
-      return Pem.encode(Pem.CERTIFICATE, sign(builder, signer).getEncoded());
-    } catch (CertIOException | GeneralSecurityException e) {
+      return Pem.encode(sign(builder, signer));
+    } catch (CertIOException | GeneralSecurityException | OperatorCreationException e) {
       throw new IllegalStateException(e);
     }
   }
@@ -104,10 +104,7 @@ public final class RootAuthority {
   /// @return the certificate, PEM
   /// @throws IllegalArgumentException if the request is invalid
   public String issue(String request, NodeSubject subject, Instant now, Duration expiry) {
-    return issue(CertificateRequest.verify(request), subject, now, expiry);
-  }
-
-  private String issue(PublicKey holder, NodeSubject subject, Instant now, Duration expiry) {
+    var holder = CertificateRequest.verify(request);
     try {
       var builder =
           new JcaX509v3CertificateBuilder(
@@ -132,23 +129,19 @@ public final class RootAuthority {
                 new GeneralName(GeneralName.dNSName, subject.nodeId()),
                 new GeneralName(GeneralName.dNSName, subject.organizationalUnit())
               }));
-      return Pem.encode(Pem.CERTIFICATE, sign(builder, key).getEncoded());
-    } catch (CertIOException | GeneralSecurityException e) {
+      return Pem.encode(sign(builder, key));
+    } catch (CertIOException | GeneralSecurityException | OperatorCreationException e) {
       throw new IllegalStateException(e);
     }
   }
 
   private static X509Certificate sign(JcaX509v3CertificateBuilder builder, PrivateKey key)
-      throws GeneralSecurityException {
-    try {
-      var signer =
-          new JcaContentSignerBuilder(CertificateRequest.SIGNATURE)
-              .setProvider(CertificateRequest.PROVIDER)
-              .build(key);
-      return new JcaX509CertificateConverter().getCertificate(builder.build(signer));
-    } catch (OperatorCreationException e) {
-      throw new IllegalStateException(e);
-    }
+      throws GeneralSecurityException, OperatorCreationException {
+    var signer =
+        new JcaContentSignerBuilder(CertificateRequest.SIGNATURE)
+            .setProvider(CertificateRequest.PROVIDER)
+            .build(key);
+    return new JcaX509CertificateConverter().getCertificate(builder.build(signer));
   }
 
   private static BigInteger serial(SecureRandom random) {

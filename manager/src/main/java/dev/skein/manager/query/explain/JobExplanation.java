@@ -8,7 +8,6 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -158,15 +157,12 @@ final class JobExplanation {
 
   private String skipped() {
     var status = job.getJobStatus();
-    var allows =
-        Defaults.concurrency(job.getSpec().getSchedule())
-            == ScheduleConcurrency.SCHEDULE_CONCURRENCY_ALLOW;
     return "%d due %s skipped so far, the last at %s, because %s."
         .formatted(
             status.getSkipped(),
             status.getSkipped() == 1 ? "run was" : "runs were",
             Times.instant(status.getSkippedAt()),
-            allows
+            Jobs.allowsSeveral(job)
                 ? "%d runs, as many as may, went on".formatted(RunPlanner.RUNS_MAX)
                 : "the run before went on");
   }

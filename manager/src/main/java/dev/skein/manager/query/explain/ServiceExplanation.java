@@ -178,20 +178,16 @@ public final class ServiceExplanation {
   private void addUpdate(boolean paused) {
     var update = service.getUpdateStatus();
     var message = update.getMessage();
-    if (paused && (Updates.isRollingBack(service) || !service.hasPreviousSpec())) {
-      // There is nothing to go back to.
+    var name = service.getSpec().getName();
+    if (paused) {
+      var canGoBack = service.hasPreviousSpec() && !Updates.isRollingBack(service);
+      var orBack = ", or go back with 'skein service update --rollback %s'".formatted(name);
       answer.addSentences(
-          "Its update has stopped: %s. Update the service again to go on."
-              .formatted(message.isEmpty() ? "paused" : message));
-    } else if (paused) {
-      answer.addSentences(
-          "Its update has stopped: %s. Update the service again to go on, or go back with"
-                  .formatted(message.isEmpty() ? "paused" : message)
-              + " 'skein service update --rollback %s'.".formatted(service.getSpec().getName()));
+          "Its update has stopped: %s. Update the service again to go on%s."
+              .formatted(message.isEmpty() ? "paused" : message, canGoBack ? orBack : ""));
     } else if (Updates.isReplacing(service)) {
       answer.addSentences("An update is under way: %s.".formatted(message));
     } else if (update.getState() == UpdateState.UPDATE_STATE_CANARY) {
-      var name = service.getSpec().getName();
       answer.addSentences(
           ("Its update holds at its canaries: %s. Go on with 'skein service promote %s', or go back"
                   + " with 'skein service update --rollback %s'.")

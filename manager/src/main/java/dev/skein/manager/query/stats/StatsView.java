@@ -1,5 +1,6 @@
 package dev.skein.manager.query.stats;
 
+import dev.skein.manager.fact.Slot;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeStats;
@@ -16,24 +17,19 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Combines the cluster's state with its resource usage, for users. Pure; lives for one answer.
 public final class StatsView {
   private final ClusterState state;
   private final Map<String, NodeStats> fresh;
-  private final BiFunction<String, Task, String> taskName;
   private final Map<String, TaskStats> tasks = new HashMap<>();
   private final StatsResponse.Builder response = StatsResponse.newBuilder();
 
   /// @param fresh the nodes' fresh reports, by node id
-  /// @param taskName returns a task's display name from its service's name and the task
-  public StatsView(
-      ClusterState state, Map<String, NodeStats> fresh, BiFunction<String, Task, String> taskName) {
+  public StatsView(ClusterState state, Map<String, NodeStats> fresh) {
     this.state = state;
     this.fresh = fresh;
-    this.taskName = taskName;
     fresh.forEach(
         (nodeId, stats) -> {
           for (var task : stats.getTasksList()) {
@@ -118,7 +114,7 @@ public final class StatsView {
     var sample =
         TaskSample.newBuilder()
             .setTaskId(task.getId())
-            .setName(taskName.apply(service.getSpec().getName(), task))
+            .setName(Slot.taskName(service.getSpec().getName(), task))
             .setNodeId(node.getId())
             .setHostname(node.getDescription().getHostname())
             .setCapacity(capacity(service, task, node));

@@ -72,15 +72,13 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
   public void run(ExecRun request, StreamObserver<ExecOutput> client) {
     try {
       invite(request.getId(), open(request, (ServerCallStreamObserver<ExecOutput>) client));
-    } catch (Rejection e) {
-      client.onError(e);
     } catch (StatusException e) {
       client.onError(e);
     }
   }
 
   private synchronized RelayedRun open(ExecRun request, ServerCallStreamObserver<ExecOutput> client)
-      throws Rejection, StatusException {
+      throws StatusException {
     if (!leading) {
       var trailers = new Metadata();
       trailers.put(LeaderChannel.NOT_BEGUN, "true");
@@ -92,9 +90,8 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
     }
     var task = ExecTarget.find(state.get(), request.getTarget());
     if (runs.values().stream().filter(run -> run.isOn(task.getNodeId())).count() >= NODE_RUNS_MAX) {
-      throw Status.RESOURCE_EXHAUSTED
-          .withDescription("the task's node runs " + NODE_RUNS_MAX + " commands already, its limit")
-          .asException();
+      throw Rejection.exhausted(
+          "the task's node runs %s commands already, its limit", NODE_RUNS_MAX);
     }
     // Without the command, which may hold a password.
     var user = UserText.oneLine(Principals.CURRENT.get().getUser());

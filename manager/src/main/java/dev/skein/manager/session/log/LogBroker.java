@@ -1,6 +1,7 @@
 package dev.skein.manager.session.log;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.dispatch.DispatchListener;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -61,7 +62,7 @@ public final class LogBroker implements DispatchListener {
   // Owned by the dispatcher's thread; reset with each leadership.
   private final Set<LogCall> calls = new HashSet<>();
   private final Map<String, NodeLogs> subscriptions = new HashMap<>();
-  private @Nullable ClusterState state;
+  private ClusterState state = ClusterState.empty();
   private volatile @Nullable Leadership leadership;
 
   /// A leadership's store and thread, and the function that sends to its nodes.
@@ -93,24 +94,15 @@ public final class LogBroker implements DispatchListener {
       return;
     }
     if (!asked.getOptions().getStdout() && !asked.getOptions().getStderr()) {
-      out.onError(
-          Status.INVALID_ARGUMENT
-              .withDescription("choose stdout, stderr or both of the logs")
-              .asRuntimeException());
+      out.onError(Rejection.invalid("choose stdout, stderr or both of the logs"));
       return;
     }
     var now = current.store.state();
     var service = LogTarget.service(now, asked);
     var task = service == null ? LogTarget.task(now, asked) : null;
     if (service == null && task == null) {
-      out.onError(
-          Status.NOT_FOUND
-              .withDescription(
-                  "%s %s not found"
-                      .formatted(
-                          asked.getKind() == ObjectKind.OBJECT_KIND_TASK ? "task" : "service",
-                          asked.getRef()))
-              .asRuntimeException());
+      var kind = asked.getKind() == ObjectKind.OBJECT_KIND_TASK ? "task" : "service";
+      out.onError(Rejection.notFound("%s %s not found", kind, asked.getRef()));
       return;
     }
     var client = new LogClient(out);
@@ -132,7 +124,7 @@ public final class LogBroker implements DispatchListener {
               "%d calls for logs are open already, the limit".formatted(CALLS_MAX)));
       return;
     }
-    var now = state != null && state.index() > asSeen.index() ? state : asSeen;
+    var now = state.index() > asSeen.index() ? state : asSeen;
     calls.add(call);
     subscribe(current, now, call, now.tasksOfService(call.serviceId), false);
     endIfDone(call);
@@ -150,13 +142,14 @@ public final class LogBroker implements DispatchListener {
       }
     }
     // Open all first, so that no node's lines come before those of a node asked later.
-    var asked = new HashMap<String, NodeLogs>();
+    var asked = new LinkedHashMap<NodeLogs, List<Task>>();
     var deadline = clock.instant().plus(PATIENCE);
-    for (var nodeId : byNode.keySet()) {
-      asked.put(nodeId, new NodeLogs(ids.next(), call, nodeId, nodeName(now, nodeId), deadline));
-    }
-    for (var entry : byNode.entrySet()) {
-      var logs = Objects.requireNonNull(asked.get(entry.getKey()));
+    byNode.forEach(
+        (nodeId, ofNode) ->
+            asked.put(
+                new NodeLogs(ids.next(), call, nodeId, nodeName(now, nodeId), deadline), ofNode));
+    for (var entry : asked.entrySet()) {
+      var logs = entry.getKey();
       for (var task : entry.getValue()) {
         logs.sources.put(task.getId(), LogSource.of(now, task));
       }
@@ -167,7 +160,7 @@ public final class LogBroker implements DispatchListener {
       entry.getValue().forEach(task -> message.addTaskIds(task.getId()));
       var sent =
           current.send.test(
-              entry.getKey(), DispatcherMessage.newBuilder().setLogSubscription(message).build());
+              logs.nodeId, DispatcherMessage.newBuilder().setLogSubscription(message).build());
       if (sent) {
         subscriptions.put(logs.id, logs);
         call.open.add(logs);
@@ -286,21 +279,19 @@ public final class LogBroker implements DispatchListener {
   @Override
   public void sessionOpened(String nodeId) {
     var current = leadership;
-    var now = state;
-    if (current == null || now == null) {
+    if (current == null) {
       return;
     }
     // The node has ended what it published in its last session, even if no stream has said so yet.
     for (var logs : List.copyOf(subscriptions.values())) {
-      if (logs.nodeId.equals(nodeId) && logs.call.mayGrow(now)) {
+      if (logs.nodeId.equals(nodeId) && logs.call.mayGrow(state)) {
         logs.call.lost(logs);
         close(logs);
       }
     }
     for (var call : List.copyOf(calls)) {
       if (call.follows()) {
-        var tasks = now.tasksOfNode(nodeId).stream().filter(call::wants).toList();
-        subscribe(current, now, call, tasks, true);
+        subscribe(current, state, call, state.tasksOfNode(nodeId), true);
       }
     }
   }
@@ -316,13 +307,9 @@ public final class LogBroker implements DispatchListener {
   }
 
   private void lost(NodeLogs logs, String how) {
-    var now = state;
     logs.call.client.warn(
         "node %s %s: the logs of %s are missing"
-            .formatted(
-                now == null ? logs.nodeId : nodeName(now, logs.nodeId),
-                how,
-                count(logs.sources.size())));
+            .formatted(nodeName(state, logs.nodeId), how, count(logs.sources.size())));
     logs.call.lost(logs);
     close(logs);
   }

@@ -13,7 +13,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// One client's call for logs. Owned by the dispatcher's thread.
 final class LogCall {
@@ -62,12 +61,12 @@ final class LogCall {
   }
 
   /// Whether a follower may still get more.
-  boolean mayGrow(@Nullable ClusterState now) {
+  boolean mayGrow(ClusterState now) {
     if (!follows()) {
       return false;
     }
-    if (now == null || taskId.isEmpty()) {
-      return now == null || now.service(serviceId) != null;
+    if (taskId.isEmpty()) {
+      return now.service(serviceId) != null;
     }
     var task = now.task(taskId);
     return task != null && !TaskStates.isTerminal(task.getStatus().getState());

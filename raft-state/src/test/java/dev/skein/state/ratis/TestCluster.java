@@ -95,6 +95,13 @@ final class TestCluster implements AutoCloseable {
   static TestCluster of(int size, Path root) throws IOException {
     TestCluster cluster = new TestCluster(root, "c1");
     cluster.bootstrap(size);
+    // Ratis does not count the vote of a member with an empty log, whose disk may have been wiped.
+    // A manager never has one, because it catches up before it gets a vote.
+    for (Member member : cluster.members.values()) {
+      await(
+          "a first entry on " + member.id.id(),
+          () -> member.node.server().division().getRaftLog().getLastEntryTermIndex() != null);
+    }
     return cluster;
   }
 

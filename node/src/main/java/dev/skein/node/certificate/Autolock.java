@@ -18,6 +18,8 @@ public final class Autolock {
 
   private Autolock() {}
 
+  /// Unlocks the node's keys.
+  ///
   /// @throws ApiException 400 for a malformed key and 401 for a wrong one, as in Docker
   public static void unlock(IdentityStore store, String key) throws IOException {
     try {

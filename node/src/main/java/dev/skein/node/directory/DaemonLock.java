@@ -15,6 +15,8 @@ public final class DaemonLock implements AutoCloseable {
     this.channel = channel;
   }
 
+  /// Takes the lock.
+  ///
   /// @throws IOException if another daemon holds the lock
   public static DaemonLock take(Path file) throws IOException {
     var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);

@@ -100,7 +100,7 @@ final class TestCluster implements AutoCloseable {
     for (Member member : cluster.members.values()) {
       await(
           "a first entry on " + member.id.id(),
-          () -> member.node.server().division().getRaftLog().getLastEntryTermIndex() != null);
+          () -> member.node.server().division().getRaftLog().getFlushIndex() >= 0);
     }
     return cluster;
   }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class Views {
   private Views() {}
 
-  /// @param tls details of the node's root certificates
+  /// A node, with `tls` as the details of its root certificates.
   public static JsonObject node(Node node, JsonObject tls) {
     var json = ProtoJson.toJson(node);
     // Docker's clients read these without a check.

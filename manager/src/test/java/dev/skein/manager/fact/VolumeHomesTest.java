@@ -6,6 +6,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.claim.ClaimPlanner;
+import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
@@ -15,8 +16,10 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
+import dev.skein.proto.v1.NodeRemark;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateNodeRequest;
@@ -370,5 +373,17 @@ class VolumeHomesTest {
 
     join("old");
     assertThat(node(2)).isEqualTo("old");
+  }
+
+  @Test
+  void aConsolidationNamesTheVolumeAsTheReasonWhyItsNodeStays() {
+    assertThat(node(1)).isEqualTo("z");
+    var proposal =
+        Rearrangements.proposal(
+            world.state(), RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE, null);
+    assertThat(proposal.getMovesList()).isEmpty();
+    assertThat(proposal.getRemarksList())
+        .extracting(NodeRemark::getText)
+        .contains("db.1 has its volume data on this node");
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.manager.plan.rearrange;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Updates;
+import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
@@ -122,6 +123,9 @@ record ConsolidatePlan(List<Move> moves, List<String> emptied, List<NodeRemark> 
       }
       if (task.getGenericResourcesCount() > 0) {
         return name(task) + " has generic resources of this node";
+      }
+      if (VolumeHomes.binds(service)) {
+        return name(task) + " has its volume data on this node";
       }
       if (!Movable.isMovable(task, state)) {
         return name(task) + " does not run, or is being replaced";

@@ -1,6 +1,7 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.cli.framework.RealTime;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
@@ -28,6 +29,7 @@ import java.util.stream.Stream;
 /// that serves HTTP and, on the next port, bulk. Host 1 has no packet filter: it routes and runs
 /// the proxies. Hosts 2 and 3 run the kernel's mesh. Host 5 routes to 4 through a bare VXLAN: on
 /// one machine the second host's work costs the same processors, whatever balances.
+@RealTime
 final class Testbed implements AutoCloseable {
   /// A way from the client to a task.
   enum Route {

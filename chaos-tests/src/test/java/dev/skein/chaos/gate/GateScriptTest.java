@@ -16,7 +16,7 @@ final class GateScriptTest {
 
   @Test
   void theDaemonsStartUpCacheIsMadeFirstIfTheBuildLeftItOut() throws Exception {
-    script("chaos-tests/gate", Files.readString(Path.of("gate")));
+    script("chaos-tests/gate", Files.readString(Path.of("../chaos-tests/gate")));
     script("tools/run", "#!/bin/sh\necho run");
     script("cli/src/main/launch/prepare.sh", "echo train; touch \"$1/daemon.aot\"");
     assertThat(gate()).as("Maven builds everything").containsExactly("run");

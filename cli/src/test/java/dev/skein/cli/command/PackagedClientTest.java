@@ -4,12 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import com.google.protobuf.Message;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.Main;
 import dev.skein.cli.command.CommandLineFixture.Result;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.host.log.DaemonLog;
+import dev.skein.model.UserText;
 import dev.skein.template.Template;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -59,7 +63,15 @@ class PackagedClientTest {
     Manifest manifest = new Manifest();
     manifest.getMainAttributes().putValue("Manifest-Version", "1.0");
     String classPath =
-        Stream.of(Main.class, JsonParser.class, CommandLine.class, Template.class)
+        Stream.of(
+                Main.class,
+                JsonParser.class,
+                CommandLine.class,
+                Template.class,
+                UserText.class,
+                DaemonLog.class,
+                ProtoJson.class,
+                Message.class)
             .map(type -> type.getProtectionDomain().getCodeSource().getLocation().toString())
             .collect(Collectors.joining(" "));
     manifest.getMainAttributes().putValue("Class-Path", classPath);

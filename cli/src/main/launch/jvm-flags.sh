@@ -16,9 +16,9 @@ done
 # the cache is mapped as it is, and its pages are shared.
 code_flags='-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=64m -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0'
 # Most methods that serve a request run once for it, and would stay interpreted for 256 requests. The same
-# threshold for all code would fill the memory with what runs only at the start.
+# threshold for gRPC, Netty and the rest of Skein would cost each daemon another 4 MB.
 code_flags="$code_flags -XX:CompileCommand=quiet"
-for package in dev.skein io.grpc io.netty org.apache.ratis; do
+for package in dev.skein.api dev.skein.manager dev.skein.state org.apache.ratis; do
   code_flags="$code_flags -XX:CompileCommand=CompileThresholdScaling,$package.*::*,0.1"
 done
 # A virtual thread keeps its carrier while it waits for a disk. With the JVM's one carrier a core, every slow write

@@ -92,6 +92,8 @@ public final class PidfdWatcher implements ProcessWatcher {
     try {
       Libc.call("eventfd_write", wakeUp, 1);
       thread.join();
+      // Only here: the thread may see `closed` and end before the write above.
+      Libc.call("close", wakeUp);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {
@@ -119,7 +121,6 @@ public final class PidfdWatcher implements ProcessWatcher {
       for (var pidfd : watched.keySet()) {
         Libc.call("close", pidfd);
       }
-      Libc.call("close", wakeUp);
       Libc.call("close", epoll);
     } catch (IOException e) {
       // Without this thread no exit would ever be noticed, so fail instead of looking healthy.

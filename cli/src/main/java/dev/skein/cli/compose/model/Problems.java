@@ -1,0 +1,36 @@
+package dev.skein.cli.compose.model;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/// Collects what is wrong with a project, so that the user sees all of it at once.
+public final class Problems {
+  private final Set<String> errors = new LinkedHashSet<>();
+  private final Set<String> warnings = new LinkedHashSet<>();
+
+  /// Records an error.
+  ///
+  /// @param key the path to the value, for example `services.web.ports[0]`; "" for none
+  /// @param message what is wrong, and what to write
+  public void error(Place place, String key, String message) {
+    errors.add(line(place, key, message));
+  }
+
+  /// As [#error], for something that does not stop a deployment.
+  public void warn(Place place, String key, String message) {
+    warnings.add(line(place, key, message));
+  }
+
+  private static String line(Place place, String key, String message) {
+    return place + ": " + (key.isEmpty() ? "" : key + ": ") + message;
+  }
+
+  public List<String> errors() {
+    return List.copyOf(errors);
+  }
+
+  public List<String> warnings() {
+    return List.copyOf(warnings);
+  }
+}

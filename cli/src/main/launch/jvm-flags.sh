@@ -46,3 +46,5 @@ for jar in "$target"/lib/gson-* "$target"/lib/picocli-* "$target"/lib/skein-prot
   "$target"/lib/skein-host-* "$target"/lib/skein-docker-api-* "$target"/lib/protobuf-java-[0-9]*; do
   client_jars=$client_jars:$jar
 done
+# The commands for stacks and images read YAML and archives, and compute for long enough that compiling pays.
+stack_flags='-XX:CompileThresholdScaling=1 --enable-native-access=ALL-UNNAMED'

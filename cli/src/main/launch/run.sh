@@ -38,6 +38,10 @@ case $command in
       [ "$command" != __resident ] || become_resident
       ask_resident "$@"
     fi
+    case $command in stack | image)
+      cache=${client_cache%.aot}-stack.aot jars=$all_jars flags="$flags $stack_flags"
+      ;;
+    esac
     ;;
 esac
 

@@ -114,6 +114,7 @@ public final class ContainerSettings {
     require(
         spec.getOomScoreAdj() >= -OOM_SCORE_MAX && spec.getOomScoreAdj() <= OOM_SCORE_MAX,
         "oom-score-adj " + spec.getOomScoreAdj() + " must be between -1000 and 1000");
+    require(spec.getShmSize() >= 0, "invalid shm-size " + spec.getShmSize());
     checkNames(spec);
     checkUlimits(spec.getUlimitsList());
     checkPrivileges(spec.getPrivileges());

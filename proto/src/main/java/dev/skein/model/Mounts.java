@@ -110,12 +110,17 @@ public final class Mounts {
       require(
           (!mount.hasBindOptions() || type == MountType.MOUNT_TYPE_BIND)
               && (!mount.hasVolumeOptions() || type == MountType.MOUNT_TYPE_VOLUME)
-              && (!mount.hasTmpfsOptions() || type == MountType.MOUNT_TYPE_TMPFS),
+              && (!mount.hasTmpfsOptions() || type == MountType.MOUNT_TYPE_TMPFS)
+              && (!mount.hasImageOptions() || type == MountType.MOUNT_TYPE_IMAGE),
           "the mount at " + target + " has options of another type of mount");
       switch (type) {
         case MOUNT_TYPE_BIND, MOUNT_TYPE_UNSPECIFIED -> checkBind(mount);
         case MOUNT_TYPE_VOLUME -> checkVolume(mount);
         case MOUNT_TYPE_TMPFS -> checkTmpfs(mount);
+        case MOUNT_TYPE_IMAGE -> {
+          checkImage(mount.getSource(), mount);
+          checkSubpath(mount.getImageOptions().getSubpath(), "image");
+        }
         case UNRECOGNIZED ->
             throw new IllegalArgumentException("unknown type of mount at " + target);
       }
@@ -139,12 +144,28 @@ public final class Mounts {
     if (!isPlugin(driver.getName())) {
       checkDriver(driver.getName(), driver.getOptionsMap());
     }
-    var subpath = mount.getVolumeOptions().getSubpath();
+    var options = mount.getVolumeOptions();
+    checkSubpath(options.getSubpath(), "volume");
+    if (!options.getSeedImage().isEmpty()) {
+      checkImage(options.getSeedImage(), mount);
+      require(
+          driver.getOptionsCount() == 0,
+          "the volume at " + mount.getTarget() + " has driver options, so it can't have a seed");
+    }
+  }
+
+  private static void checkImage(String image, MountSpec mount) {
+    require(
+        ImageName.isValid(image),
+        "invalid image '" + image + "' for the mount at " + mount.getTarget());
+  }
+
+  private static void checkSubpath(String subpath, String whole) {
     require(
         isText(subpath)
             && !subpath.startsWith("/")
             && !Path.of(subpath).normalize().startsWith(".."),
-        "invalid subpath '" + subpath + "': it must be a relative path within the volume");
+        "invalid subpath '" + subpath + "': it must be a relative path within the " + whole);
   }
 
   private static void checkTmpfs(MountSpec mount) {

@@ -98,6 +98,9 @@ final class ContainerRules {
     refuseForProcess("ulimits", spec.getUlimitsCount() > 0);
     refuseForProcess("oom-score-adj", spec.getOomScoreAdj() != 0);
     refuseForProcess("devices", spec.getDevicesCount() > 0);
+    refuseForProcess("privileged", spec.getPrivileged());
+    refuseForProcess("pid", spec.getHostPid());
+    refuseForProcess("shm-size", spec.getShmSize() != 0);
   }
 
   private static void refuseForProcess(String setting, boolean given) throws Rejection {

@@ -2,6 +2,7 @@ package dev.skein.manager.fact;
 
 import dev.skein.model.ImageName;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskImages;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ImageNames;
 import dev.skein.proto.v1.RegistryAuth;
@@ -79,7 +80,9 @@ public final class ServiceImages {
             Stream.of(service.getSpec(), service.getPreviousSpec())
                 .map(ServiceSpec::getTaskTemplate),
             service.getRevisionsList().stream().map(SpecRevision::getTask))
-        .flatMap(task -> image(task).stream());
+        .flatMap(task -> TaskImages.of(task).stream())
+        .filter(ImageName::isValid)
+        .map(ImageName::parse);
   }
 
   private static Optional<ImageName> image(TaskSpec task) {

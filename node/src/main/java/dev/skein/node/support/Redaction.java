@@ -50,6 +50,7 @@ final class Redaction {
           RemoteManager node_id addr
           Schedule expression timezone
           SecretReference secret_id secret_name
+          ServiceSpec aliases
           SpreadPreference spread_descriptor
           Task service_id node_id moved_from
           TaskSpec runtime
@@ -59,6 +60,7 @@ final class Redaction {
           UpgradeStep node_id version
           VirtualIp network_id addr
           VolumeClaim service volume
+          VolumeOptions seed_image
           """
               + idsAndNames());
 

@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import dev.skein.model.FileReference;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
@@ -29,9 +30,11 @@ public final class Kinds {
   public static final Kind<Config> CONFIG = new ConfigKind(Object.CONFIG_FIELD_NUMBER);
   public static final Kind<Config> SECRET = new ConfigKind(Object.SECRET_FIELD_NUMBER);
 
+  public static final Kind<Image> IMAGE = new ImageKind();
+
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
-      withTheOthers(List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, SERVICE, TASK));
+      withTheOthers(List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, IMAGE, SERVICE, TASK));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

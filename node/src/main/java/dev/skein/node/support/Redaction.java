@@ -22,6 +22,7 @@ final class Redaction {
           """
           BackupConfig schedule directory secret
           BackupStatus file node
+          Blob digest
           Capability name
           Cluster default_addr_pool
           ConfigReference config_id config_name
@@ -32,6 +33,9 @@ final class Redaction {
           DriverConfig name
           EngineDescription engine_version
           FileTarget name uid gid
+          Image tags media_type build_inputs
+          ImageHolder node_id
+          ImageOrigin repository
           Ipam driver
           IpamConfig subnet ip_range gateway
           LocalNodeInfo node_id node_addr cluster_id
@@ -72,6 +76,7 @@ final class Redaction {
           BackupStatus error
           Capability reason
           ContainerAttachment refusal
+          ImageHolder error
           LocalNodeInfo error
           Node manager_problem
           NodeStatus message

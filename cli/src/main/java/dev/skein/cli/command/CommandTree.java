@@ -9,6 +9,7 @@ import dev.skein.cli.command.network.NetworkCommands;
 import dev.skein.cli.command.node.NodeCommands;
 import dev.skein.cli.command.service.ServiceCommands;
 import dev.skein.cli.command.service.ServiceLogs;
+import dev.skein.cli.command.stack.StackCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.system.AuditCommand;
 import dev.skein.cli.command.system.EventsCommand;
@@ -40,6 +41,7 @@ final class CommandTree {
             new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
             new Entry("network", "Manage networks", NetworkCommands::group),
             new Entry("service", "Manage services", ServiceCommands::group),
+            new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),

@@ -1,0 +1,32 @@
+package dev.skein.cli.compose.read;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/// What a command says about the project to read. Paths are relative to `workingDirectory`.
+///
+/// @param workingDirectory an absolute path
+/// @param files in the order of merging, `-` for standard input; none to search for the usual names
+/// @param envFiles replace `.env`
+/// @param projectDirectory "" for the directory of the first file
+/// @param name "" for the name that the project gives itself
+/// @param services must exist, and their profiles become active. The project has the others too.
+/// @param skipInterpolation leaves variables as written. The project is then only fit for printing.
+public record ComposeOptions(
+    Path workingDirectory,
+    List<String> files,
+    List<String> envFiles,
+    List<String> profiles,
+    String projectDirectory,
+    String name,
+    Map<String, String> environment,
+    List<String> services,
+    boolean skipInterpolation) {
+
+  /// The options of a command without flags and arguments.
+  public static ComposeOptions in(Path workingDirectory, Map<String, String> environment) {
+    return new ComposeOptions(
+        workingDirectory, List.of(), List.of(), List.of(), "", "", environment, List.of(), false);
+  }
+}

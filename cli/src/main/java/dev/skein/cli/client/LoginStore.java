@@ -4,7 +4,9 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.cli.format.Json;
 import dev.skein.model.ImageName;
+import dev.skein.model.RegistryAuths;
 import dev.skein.model.TextFile;
+import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -69,6 +71,11 @@ public final class LoginStore {
       login.addProperty("password", Json.text(kept, "Secret"));
     }
     return login;
+  }
+
+  /// A login that [#get] has returned, as a message.
+  public static RegistryAuth auth(JsonObject login) {
+    return RegistryAuths.of(name -> Json.text(login, name));
   }
 
   /// Stores a login, and returns the file if the password is now in it.

@@ -18,6 +18,9 @@ public final class UnknownOutcomeException extends IOException {
   /// The command that shows the object to be changed.
   private static String look(String target, @Nullable JsonElement body) {
     String path = target.split("\\?", 2)[0];
+    if (path.startsWith("/skein/v1/stacks/")) {
+      return "skein stack ls";
+    }
     for (String kind : new String[] {"service", "node", "config", "secret"}) {
       String start = "/" + kind + "s/";
       int at = path.indexOf(start);

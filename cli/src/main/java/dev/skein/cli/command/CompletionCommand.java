@@ -17,6 +17,7 @@ import dev.skein.cli.framework.UsageException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.OptionSpec;
@@ -57,6 +58,10 @@ final class CompletionCommand {
       end
       complete -c skein -f -a '(__skein_complete)'
       """;
+
+  /// The lists that are a field of an object.
+  private static final Map<String, String> WRAPPED_LISTS =
+      Map.of("/volumes", "Volumes", "/skein/v1/stacks", "Stacks");
 
   private CompletionCommand() {}
 
@@ -144,11 +149,9 @@ final class CompletionCommand {
   private static Iterable<String> fromDaemon(CommandContext context, String target, String path) {
     TreeSet<String> names = new TreeSet<>();
     try (EngineClient client = context.client(ANSWER_SECONDS)) {
-      // Docker wraps only this list in an object.
+      String wrapper = WRAPPED_LISTS.get(target);
       for (JsonElement object :
-          target.equals("/volumes")
-              ? Json.array(client.object(target), "Volumes")
-              : client.list(target)) {
+          wrapper == null ? client.list(target) : Json.array(client.object(target), wrapper)) {
 
         if (Json.at(object, path) instanceof JsonArray several) {
           several.forEach(name -> names.add(name.getAsString()));

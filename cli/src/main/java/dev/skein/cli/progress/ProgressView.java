@@ -1,13 +1,11 @@
 package dev.skein.cli.progress;
 
-import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.ConvergenceRules;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -24,13 +22,13 @@ final class ProgressView {
 
   private final CommandContext context;
   private final String serviceId;
-  private final Map<String, String> shown = new HashMap<>();
-  private int drawn;
+  private final LiveLines view;
   private boolean rollback;
 
   ProgressView(CommandContext context, String serviceId) {
     this.context = context;
     this.serviceId = serviceId;
+    this.view = new LiveLines(context);
   }
 
   void show(ServiceConvergence progress) {
@@ -41,32 +39,9 @@ final class ProgressView {
     if (!verify.isEmpty()) {
       lines.add("verify: " + verify);
     }
-    lines.replaceAll(UserText::oneLine);
-    if (context.terminal()) {
-      redraw(lines);
-    } else {
-      for (String line : lines) {
-        String key = line.substring(0, line.indexOf(':'));
-        if (!line.equals(shown.put(key, line))) {
-          context.println(line);
-        }
-      }
-    }
-    context.out().flush();
-  }
-
-  private void redraw(List<String> lines) {
-    StringBuilder text = new StringBuilder();
-    if (drawn > 0) {
-      text.append("\u001b[").append(drawn).append('A');
-    }
-    for (String line : lines) {
-      text.append("\r\u001b[K").append(Human.ellipsis(line, context.columns())).append('\n');
-    }
-    // Clear the lines left from a longer view.
-    text.append("\u001b[J");
-    drawn = lines.size();
-    context.out().print(text);
+    Map<String, String> bySubject = new LinkedHashMap<>();
+    lines.forEach(line -> bySubject.put(line.substring(0, line.indexOf(':')), line));
+    view.show(bySubject);
   }
 
   private List<String> totals(ServiceConvergence progress) {

@@ -16,9 +16,10 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /// `skein service ls`
-final class ServiceListing {
+public final class ServiceListing {
   private static final String TABLE =
       "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}";
 
@@ -32,12 +33,19 @@ final class ServiceListing {
             "skein service ls --filter label=tier=front -q",
             "skein service ls --format 'table {{.Name}}\\t{{.Replicas}}'")
         .readOnly()
-        .calls(ServiceListing::run);
+        .calls(
+            (context, arguments, client) ->
+                print(context, arguments, client, Filters.of(arguments)));
   }
 
-  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+  /// Prints the services that match the filters, and returns the exit code.
+  public static int print(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      Map<String, List<String>> filters)
       throws IOException {
-    Query query = Query.of("/services").with("status", "true").filters(Filters.of(arguments));
+    Query query = Query.of("/services").with("status", "true").filters(filters);
     Listing<JsonElement> listing =
         new Listing<JsonElement>(TABLE, "ID")
             .field("ID", service -> Human.id(Json.text(service, "ID"), arguments.is("quiet")))

@@ -22,9 +22,24 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
 
 /// `skein service logs`
 public final class ServiceLogs {
+  public static final List<Flag> FLAGS =
+      List.of(
+          Flag.bool("follow", 'f', "Follow the output"),
+          Flag.string("since", "string", "Show lines since then, for example 42m"),
+          Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
+          Flag.bool("timestamps", 't', "Print when each line was written"),
+          Flag.bool("details", "Print the details that the log driver adds"),
+          Flag.bool("raw", "Print lines without the task that wrote them"),
+          Flag.bool("no-resolve", "Print ids rather than names"),
+          Flag.bool("no-task-ids", "Leave out the ids of tasks"),
+          Filters.NO_TRUNC);
+
   private static final String DETAIL = "com.docker.swarm.";
 
   private ServiceLogs() {}
@@ -33,16 +48,7 @@ public final class ServiceLogs {
     return Leaf.of(
             "[OPTIONS] SERVICE|TASK",
             "Show what the tasks of a service, or one task, have printed.")
-        .flags(
-            Flag.bool("follow", 'f', "Follow the output"),
-            Flag.string("since", "string", "Show lines since then, for example 42m"),
-            Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
-            Flag.bool("timestamps", 't', "Print when each line was written"),
-            Flag.bool("details", "Print the details that the log driver adds"),
-            Flag.bool("raw", "Print lines without the task that wrote them"),
-            Flag.bool("no-resolve", "Print ids rather than names"),
-            Flag.bool("no-task-ids", "Leave out the ids of tasks"),
-            Filters.NO_TRUNC)
+        .flags(FLAGS)
         .naming(Naming.SERVICES)
         .examples(
             "skein service logs --follow --tail 20 web", "skein service logs --since 5m -t web")
@@ -51,6 +57,15 @@ public final class ServiceLogs {
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
     String reference = arguments.argument(0);
+    requireValidTail(arguments);
+    String path;
+    try (EngineClient client = context.client()) {
+      path = path(client, reference);
+    }
+    return print(context, arguments, List.of(path));
+  }
+
+  private static void requireValidTail(Arguments arguments) {
     String tail = arguments.text("tail");
     if (tail != null && !tail.equals("all")) {
       try {
@@ -59,17 +74,86 @@ public final class ServiceLogs {
         throw UsageException.invalid(tail, "-n, --tail", "must be a number or all");
       }
     }
-    try (EngineClient client = context.client();
-        EngineClient names = context.client()) {
-      Query query = query(context, arguments, path(client, reference));
-      LogFrames frames = new LogFrames(client.stream(query.toString()).body());
+  }
+
+  /// Prints the logs of the services or tasks at these paths of the API: in turn, or all at once
+  /// when it follows them.
+  public static int print(CommandContext context, Arguments arguments, List<String> paths)
+      throws IOException {
+    requireValidTail(arguments);
+    try (EngineClient names = context.client()) {
       Writer writer = new Writer(context, arguments, names);
-      LogFrames.Frame frame = frames.next();
-      while (frame != null && writer.write(frame)) {
-        frame = frames.next();
+      if (paths.size() > 1 && arguments.is("follow")) {
+        followAll(context, arguments, paths, writer);
+      } else {
+        for (String path : paths) {
+          copy(context.client(), query(context, arguments, path), writer::write);
+        }
       }
     }
     return ExitCode.SUCCESS;
+  }
+
+  /// Takes a frame, and tells whether to go on.
+  private interface Sink {
+    boolean write(LogFrames.Frame frame) throws IOException;
+  }
+
+  private static void copy(EngineClient client, Query query, Sink sink) throws IOException {
+    try (client) {
+      LogFrames frames = new LogFrames(client.stream(query.toString()).body());
+      LogFrames.Frame frame = frames.next();
+      while (frame != null && sink.write(frame)) {
+        frame = frames.next();
+      }
+    }
+  }
+
+  /// Ends when all logs have ended, one has failed, or the output is closed.
+  private static void followAll(
+      CommandContext context, Arguments arguments, List<String> paths, Writer writer)
+      throws IOException {
+    var end = new CompletableFuture<Optional<IOException>>();
+    var open = new AtomicInteger(paths.size());
+    var turn = new ReentrantLock();
+    Sink wholeLines =
+        frame -> {
+          if (!turn.isHeldByCurrentThread()) {
+            turn.lock();
+          }
+          boolean more = writer.write(frame);
+          if (!more) {
+            end.complete(Optional.empty());
+          } else if (!writer.inLine) {
+            turn.unlock();
+          }
+          return more;
+        };
+    for (String path : paths) {
+      EngineClient client = context.client();
+      Query query = query(context, arguments, path);
+      Runnable follow =
+          () -> {
+            try {
+              copy(client, query, wholeLines);
+            } catch (IOException e) {
+              end.complete(Optional.of(e));
+            } finally {
+              if (turn.isHeldByCurrentThread()) {
+                writer.inLine = false;
+                turn.unlock();
+              }
+              if (open.decrementAndGet() == 0) {
+                end.complete(Optional.empty());
+              }
+            }
+          };
+      Thread.ofPlatform().daemon().start(follow);
+    }
+    Optional<IOException> failure = end.join();
+    if (failure.isPresent()) {
+      throw failure.get();
+    }
   }
 
   /// The path of the service, or else of the task, that a user names.

@@ -1,0 +1,50 @@
+package dev.skein.cli.progress;
+
+import dev.skein.cli.format.Human;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.model.UserText;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+
+/// Lines of progress: on a terminal they are redrawn in place, and elsewhere each change is a new
+/// line.
+public final class LiveLines {
+  private final CommandContext context;
+  private final Map<String, String> shown = new HashMap<>();
+  private int drawn;
+
+  public LiveLines(CommandContext context) {
+    this.context = context;
+  }
+
+  /// Shows the present lines, given in order by their subjects.
+  public void show(Map<String, String> lines) {
+    if (context.terminal()) {
+      redraw(lines.values());
+    } else {
+      lines.forEach(
+          (subject, line) -> {
+            if (!line.equals(shown.put(subject, line))) {
+              context.println(UserText.oneLine(line));
+            }
+          });
+    }
+    context.out().flush();
+  }
+
+  private void redraw(Collection<String> lines) {
+    StringBuilder text = new StringBuilder();
+    if (drawn > 0) {
+      text.append("\u001b[").append(drawn).append('A');
+    }
+    for (String line : lines) {
+      String fitting = Human.ellipsis(UserText.oneLine(line), context.columns());
+      text.append("\r\u001b[K").append(fitting).append('\n');
+    }
+    // Clear the lines left from a longer view.
+    text.append("\u001b[J");
+    drawn = lines.size();
+    context.out().print(text);
+  }
+}

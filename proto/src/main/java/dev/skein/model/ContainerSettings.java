@@ -29,6 +29,13 @@ public final class ContainerSettings {
   /// In `hosts`, stands for the address at which a container reaches its node.
   public static final String HOST_GATEWAY = "host-gateway";
 
+  /// The feature of the container runtime on a node that runs [#isPrivileged] containers.
+  public static final String PRIVILEGED = "privileged";
+
+  /// Why a node runs none.
+  public static final String NOT_PRIVILEGED =
+      "privileged and pid=host need a node whose daemon has the setting allow-privileged";
+
   /// Linux's capabilities, in the order of their numbers; see capabilities(7).
   public static final List<String> CAPABILITIES =
       words(
@@ -65,6 +72,11 @@ public final class ContainerSettings {
 
   private static List<String> words(String text) {
     return List.of(text.strip().split("\\s+", -1));
+  }
+
+  /// Whether the container may run only on nodes that allow it.
+  public static boolean isPrivileged(ContainerSpec spec) {
+    return spec.getPrivileged() || spec.getHostPid();
   }
 
   /// A capability's full name: `net_admin` is `CAP_NET_ADMIN`.

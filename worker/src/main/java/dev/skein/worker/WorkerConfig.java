@@ -28,6 +28,7 @@ import java.util.random.RandomGenerator;
 /// @param programs directories where tasks of the process runtime find programs, after the system's
 ///     own
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
+/// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param clock dates events and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 public record WorkerConfig(
@@ -45,6 +46,7 @@ public record WorkerConfig(
     List<GenericResource> genericResources,
     List<Path> programs,
     DockerSocket dockerSocket,
+    boolean allowPrivileged,
     InstantSource clock,
     LongSupplier nanoTime,
     RandomGenerator random) {

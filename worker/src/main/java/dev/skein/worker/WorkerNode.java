@@ -91,6 +91,7 @@ public final class WorkerNode implements AutoCloseable {
       throws IOException {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
+    runtimes.containers().allowPrivileged(config.allowPrivileged());
     formerNodeIds =
         VolumeOwners.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));

@@ -41,7 +41,7 @@ final class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public Fetched fetch(String taskId, String image, Consumer<String> progress) {
+  public Fetched fetch(String taskId, List<String> images, Consumer<String> progress) {
     return spec -> given -> start(spec.with(given));
   }
 

@@ -76,6 +76,9 @@ public final class DaemonCommand implements CommandProvider {
                 "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
                 DaemonCommand::listenAddress),
             Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
+            Flag.bool(
+                "allow-privileged",
+                "Run containers that are privileged or see the node's processes"),
             Flag.string("hostname", "name", "Name of this node (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -157,6 +160,7 @@ public final class DaemonCommand implements CommandProvider {
         labels(arguments),
         genericResources(arguments),
         dockerSocket(context, arguments),
+        arguments.is("allow-privileged"),
         !arguments.is("no-remote-upgrade"),
         arguments.is("force-new-cluster"),
         programs(context));

@@ -71,6 +71,8 @@ public final class MountOption {
       case "bind-recursive" -> recursion(Json.make(mount, "BindOptions"), value);
       case "volume-nocopy" -> Json.set(mount, "VolumeOptions.NoCopy", isOn(key, value));
       case "volume-subpath" -> Json.set(mount, "VolumeOptions.Subpath", value);
+      case "volume-seed" -> Json.set(mount, "VolumeOptions.SeedImage", value);
+      case "image-subpath" -> Json.set(mount, "ImageOptions.Subpath", value);
       case "volume-label" -> put(Json.make(mount, "VolumeOptions.Labels"), value);
       case "volume-driver" -> Json.set(mount, "VolumeOptions.DriverConfig.Name", value);
       case "volume-opt" -> put(Json.make(mount, "VolumeOptions.DriverConfig.Options"), value);

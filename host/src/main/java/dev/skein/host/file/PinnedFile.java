@@ -171,6 +171,11 @@ public final class PinnedFile implements AutoCloseable {
     return child(name);
   }
 
+  /// Moves an entry of this directory, replacing a file or link atomically.
+  public void move(String name, PinnedFile directory, String newName) throws IOException {
+    call("renameat", descriptor, name, directory.descriptor, newName);
+  }
+
   /// Deletes a file, a link or an empty directory in this directory.
   public void delete(String name, Type type) throws IOException {
     call("unlinkat", descriptor, name, type == Type.DIRECTORY ? AT_REMOVEDIR : 0);

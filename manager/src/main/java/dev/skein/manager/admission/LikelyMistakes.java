@@ -39,6 +39,7 @@ final class LikelyMistakes {
     }
     inHealthcheck(task.getContainerSpec(), warnings);
     inFiles(task, warnings);
+    inAliases(spec.getAliasesList(), warnings);
     task.getNetworksList().forEach(network -> inNetwork(network, warnings));
     return warnings;
   }
@@ -63,12 +64,16 @@ final class LikelyMistakes {
     }
   }
 
-  private static void inNetwork(NetworkAttachmentConfig network, List<String> warnings) {
-    for (var alias : network.getAliasesList()) {
+  private static void inAliases(List<String> aliases, List<String> warnings) {
+    for (var alias : aliases) {
       if (!Networks.isName(alias)) {
         warnings.add("the alias '" + alias + "' has no effect: it is no DNS name");
       }
     }
+  }
+
+  private static void inNetwork(NetworkAttachmentConfig network, List<String> warnings) {
+    inAliases(network.getAliasesList(), warnings);
     for (var option : network.getDriverOptsMap().keySet()) {
       warnings.add("the network option " + option + " has no effect");
     }

@@ -32,6 +32,7 @@ final class ServiceNetworks {
               + " --ingress");
     }
     checkSctp(spec);
+    SpecLimits.checkCount(spec.getAliasesCount(), "aliases", ALIASES_MAX);
     var count = spec.getTaskTemplate().getNetworksCount();
     if (count == 0) {
       return spec;

@@ -103,6 +103,7 @@ public final class LocalWorkers {
         options.genericResources(),
         options.programs(),
         new DockerSocket(options.dockerSocket(), socket),
+        options.allowPrivileged(),
         SystemClock.STEADY,
         SystemClock.NANOS,
         new SecureRandom());

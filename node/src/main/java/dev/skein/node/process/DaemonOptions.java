@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param labels engine labels, for placement
 /// @param genericResources resources besides CPU and memory, for reservations
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
+/// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param remoteUpgrade whether managers may replace this node's program
 /// @param forceNewCluster whether a manager with a damaged log goes on alone with the intact part
 /// @param programs directories to search for tasks' programs, after the system's
@@ -31,6 +32,7 @@ public record DaemonOptions(
     Map<String, String> labels,
     List<GenericResource> genericResources,
     DockerSocket.Mode dockerSocket,
+    boolean allowPrivileged,
     boolean remoteUpgrade,
     boolean forceNewCluster,
     List<Path> programs) {}

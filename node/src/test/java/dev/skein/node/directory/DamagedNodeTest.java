@@ -114,6 +114,7 @@ final class DamagedNodeTest {
             DockerSocket.Mode.NEVER,
             false,
             false,
+            false,
             List.of()),
         "test",
         () -> {

@@ -66,7 +66,7 @@ public record ConfinedTree(PinnedFile root) {
   }
 
   /// Opens a result of [#resolve]. Fails if a link has got in the way since.
-  PinnedFile open(List<String> names) throws IOException {
+  public PinnedFile open(List<String> names) throws IOException {
     var at = root.child(".");
     for (var name : names) {
       try (var parent = at) {

@@ -3,6 +3,7 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.RunOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -27,6 +28,9 @@ final class RunMounts {
   static List<MountSpec> of(ContainerInfo container) {
     var host = container.getHostConfig();
     var mounts = new ArrayList<>(host.getMountsList());
+    require(
+        mounts.stream().allMatch(mount -> TaskImages.of(mount).isEmpty()),
+        "only services can mount images or seed volumes");
     host.getBindsList().forEach(bind -> mounts.add(bind(bind)));
     host.getTmpfsMap().forEach((target, options) -> mounts.add(tmpfs(target, options).build()));
     if (host.getShmSize() != 0) {

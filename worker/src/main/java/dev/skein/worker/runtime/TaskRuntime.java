@@ -32,11 +32,12 @@ public interface TaskRuntime extends AutoCloseable {
   /// The features that this runtime enforces on this node, and the reasons for those that it can't.
   RuntimeDescription describe();
 
-  /// Brings the image of a task here, if the runtime has images. May take minutes. Fails soon when
+  /// Brings the images of a task here, if the runtime has images. May take minutes. Fails soon when
   /// its thread is interrupted.
   ///
+  /// @param images as [dev.skein.model.TaskImages] lists them
   /// @param progress receives progress messages now and then, on any thread
-  Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException;
+  Fetched fetch(String taskId, List<String> images, Consumer<String> progress) throws IOException;
 
   /// A task whose image is here.
   interface Fetched {

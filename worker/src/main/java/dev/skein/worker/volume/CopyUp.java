@@ -80,7 +80,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
     }
   }
 
-  private static boolean isEmpty(Path directory) throws IOException {
+  static boolean isEmpty(Path directory) throws IOException {
     try (var entries = Files.newDirectoryStream(directory)) {
       return !entries.iterator().hasNext();
     }

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | `volume` | its description; written last and removed last |
 /// | `_data/` | its content, unless driver options name another place |
+/// | `seed` | which files a [Seed] has put there, if any |
 /// | `users/` | a file for each task that has it, running or ended |
 ///
 /// The daemon mounts nothing here, so removing a volume never touches a device's or server's files.
@@ -220,6 +221,8 @@ public final class VolumeStore {
   private static void delete(Path directory) throws IOException {
     // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
     FileTree.requireNoMount(directory);
+    // First, or a new volume of this name would seem to have lost its files if this breaks off.
+    Files.deleteIfExists(directory.resolve(Seed.RECORD));
     // Unlike the JDK, rm copes with any depth.
     Tools.run(
         "cannot remove volume " + directory.getFileName(),

@@ -128,7 +128,7 @@ final class SessionTest {
     var runtime =
         new SimulatedRuntime() {
           @Override
-          public Fetched fetch(String taskId, String image, Consumer<String> progress)
+          public Fetched fetch(String taskId, List<String> images, Consumer<String> progress)
               throws IOException {
             pulling.countDown();
             try {
@@ -137,7 +137,7 @@ final class SessionTest {
               Thread.currentThread().interrupt();
               throw new IOException(e);
             }
-            return super.fetch(taskId, image, progress);
+            return super.fetch(taskId, images, progress);
           }
         };
     lab.node("w1", NodeRole.NODE_ROLE_WORKER);

@@ -73,7 +73,8 @@ public class SimulatedRuntime implements TaskRuntime {
   }
 
   @Override
-  public Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException {
+  public Fetched fetch(String taskId, List<String> images, Consumer<String> progress)
+      throws IOException {
     return spec -> {
       prepare(spec);
       return given -> start(spec.with(given));

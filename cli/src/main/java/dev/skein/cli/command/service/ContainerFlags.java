@@ -13,6 +13,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.value.ContainerValues;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.MountOption;
+import dev.skein.cli.value.Quantity;
 import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -58,7 +59,7 @@ final class ContainerFlags {
           new ListOption(
               "mount",
               "a mount",
-              "type=volume|bind|tmpfs,source=,target=[,readonly]",
+              "type=volume|bind|tmpfs|image,source=,target=[,readonly]",
               "Mounts",
               "Target",
               MountOption::parse),
@@ -116,6 +117,14 @@ final class ContainerFlags {
         Flag.bool("tty", 't', "Give containers a terminal"),
         Flag.bool("interactive", 'i', "Keep the containers' standard input open"),
         Flag.bool("read-only", "Make the containers' root file system read-only"),
+        Flag.bool(
+            "privileged", "Give containers all capabilities and devices, on nodes that allow it"),
+        Flag.choice(
+            "pid",
+            "Whose processes containers see; host only on nodes that allow it",
+            "private",
+            "host"),
+        Flag.of("shm-size", "bytes", "Size of /dev/shm", Quantity::bytes).byDefault("64M"),
         Flag.list("cap-add", "list", "Add a Linux capability, or ALL")
             .reading(ContainerValues::capability),
         Flag.list("cap-drop", "list", "Drop a Linux capability, or ALL")
@@ -185,6 +194,11 @@ final class ContainerFlags {
     arguments.copy("tty", spec, CONTAINER + "TTY");
     arguments.copy("interactive", spec, CONTAINER + "OpenStdin");
     arguments.copy("read-only", spec, CONTAINER + "ReadOnly");
+    arguments.copy("privileged", spec, CONTAINER + "Privileged");
+    arguments
+        .texts("pid")
+        .forEach(whose -> Json.set(spec, CONTAINER + "HostPID", whose.equals("host")));
+    arguments.copy("shm-size", spec, CONTAINER + "ShmSize");
     arguments.copy("volume-roaming", spec, "VolumeRoaming");
     arguments.remove(
         "sysctl-rm",

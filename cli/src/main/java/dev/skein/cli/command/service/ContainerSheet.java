@@ -2,6 +2,7 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.PrettyFields;
 import java.util.List;
@@ -15,9 +16,18 @@ final class ContainerSheet {
   static void show(JsonObject template, PrettyFields sheet) {
     JsonObject container = Json.object(template, "ContainerSpec");
     for (String field :
-        List.of("Hostname", "Init", "TTY", "OpenStdin", "ReadOnly", "OomScoreAdj")) {
+        List.of(
+            "Hostname",
+            "Init",
+            "TTY",
+            "OpenStdin",
+            "ReadOnly",
+            "Privileged",
+            "HostPID",
+            "OomScoreAdj")) {
       sheet.innerIf(field, Json.text(container, field));
     }
+    sheet.innerIf("ShmSize", Json.number(container, "ShmSize", 0), Human::bytes);
     sheet.innerIf("NoNewPrivileges", Json.text(container, "Privileges.NoNewPrivileges"));
     sheet.innerIf("Seccomp", Json.text(container, "Privileges.Seccomp.Mode"));
     sheet.innerIf("AppArmor", Json.text(container, "Privileges.AppArmor.Mode"));
@@ -42,6 +52,8 @@ final class ContainerSheet {
       String source = (Json.text(mount, "Type") + " " + Json.text(mount, "Source")).strip();
       String access = Json.flag(mount, "ReadOnly") ? ", read-only" : "";
       sheet.inner("Mount", source + " at " + Json.text(mount, "Target") + access);
+      sheet.innerIf(" Subpath", Json.text(mount, "ImageOptions.Subpath"));
+      sheet.innerIf(" Seed", Json.text(mount, "VolumeOptions.SeedImage"));
     }
     sheet.innerIf("Log Driver", Json.text(template, "LogDriver.Name"));
     sheet.map("Log Options", template, "LogDriver.Options");

@@ -11,14 +11,18 @@ import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /// The options by which services join networks.
 final class NetworkFlags {
   private static final Flag NETWORK =
       Flag.list("network", "network", "Join a network: NAME[,alias=ALIAS]...")
           .reading(NetworkFlags::attachment);
+  private static final Flag ALIAS =
+      Flag.list("alias", "name", "Add a DNS name of the service in all its networks");
   private static final Flag ENDPOINT_MODE =
       Flag.choice(
               "endpoint-mode",
@@ -30,13 +34,15 @@ final class NetworkFlags {
   private NetworkFlags() {}
 
   static List<Flag> create() {
-    return List.of(NETWORK, ENDPOINT_MODE);
+    return List.of(NETWORK, ALIAS, ENDPOINT_MODE);
   }
 
   static List<Flag> update() {
     return List.of(
         NETWORK.named("network-add", NETWORK.description()),
         Flag.list("network-rm", "list", "Leave a network"),
+        ALIAS.named("alias-add", ALIAS.description()),
+        Flag.list("alias-rm", "name", "Remove a DNS name of the service"),
         ENDPOINT_MODE);
   }
 
@@ -68,6 +74,13 @@ final class NetworkFlags {
     arguments.all("network-add", JsonObject.class).forEach(networks::add);
     if (!networks.isEmpty()) {
       Json.make(spec, "TaskTemplate").add("Networks", networks);
+    }
+    Set<String> aliases = new LinkedHashSet<>(Json.texts(spec, "Aliases"));
+    arguments.remove("alias-rm", aliases::remove);
+    aliases.addAll(arguments.texts("alias"));
+    aliases.addAll(arguments.texts("alias-add"));
+    if (spec.has("Aliases") || !aliases.isEmpty()) {
+      Json.set(spec, "Aliases", List.copyOf(aliases));
     }
     arguments.copy("endpoint-mode", spec, "EndpointSpec.Mode");
   }
@@ -117,5 +130,7 @@ final class NetworkFlags {
       Json.texts(each, "Aliases").forEach(alias -> line.append(", alias ").append(alias));
       sheet.item(line.toString());
     }
+    sheet.section("Aliases");
+    Json.texts(service, "Spec.Aliases").forEach(sheet::item);
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.plan.Dirty;
+import dev.skein.model.ContainerSettings;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -99,6 +100,7 @@ public final class PlacementReasons {
       case NETWORK ->
           "the node cannot join the service's networks: " + requirements.networkLack(node);
       case SCTP -> "the service publishes an SCTP port, but " + Ports.NO_SCTP;
+      case PRIVILEGED -> ContainerSettings.NOT_PRIVILEGED;
       case HOST_PORT ->
           "a host port is in use there, one of "
               + requirements.hostPorts().stream()

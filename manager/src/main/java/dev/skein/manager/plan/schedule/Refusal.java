@@ -13,6 +13,7 @@ public enum Refusal {
   PLATFORM("unsupported platform"),
   NETWORK("networks not available"),
   SCTP("SCTP not available"),
+  PRIVILEGED("the daemon setting allow-privileged is off"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");
@@ -36,6 +37,7 @@ public enum Refusal {
           PLATFORM,
           NETWORK,
           SCTP,
+          PRIVILEGED,
           HOST_PORT,
           MAX_REPLICAS,
           STARTING ->

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
 import dev.skein.model.LetterCase;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param constraints constraints that must all hold; null when one of them can't hold anywhere
 /// @param sctp whether it publishes an SCTP port
+/// @param privileged whether it needs a node that allows privileged containers
 /// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
 /// @param maxReplicasPerNode 0 for no limit
 /// @param placement the placement as written, for explanations and for its strategy
@@ -38,6 +40,7 @@ public record Requirements(
     List<HostPort> hostPorts,
     List<NetworkAttachmentConfig> networks,
     boolean sctp,
+    boolean privileged,
     List<String> spreadOver,
     long maxReplicasPerNode,
     Placement placement,
@@ -59,6 +62,7 @@ public record Requirements(
         task.getNetworksList(),
         revision.getEndpoint().getPortsList().stream()
             .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
+        ContainerSettings.isPrivileged(task.getContainerSpec()),
         placement.getPreferencesList().stream()
             .map(preference -> preference.getSpread().getSpreadDescriptor())
             .toList(),
@@ -110,7 +114,7 @@ public record Requirements(
         || availability == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
       return Refusal.NOT_AVAILABLE;
     }
-    if (!hasRuntime(node)) {
+    if (!has(node, runtime)) {
       return Refusal.RUNTIME;
     }
     if (Features.level(node) < featureLevel) {
@@ -121,6 +125,9 @@ public record Requirements(
     }
     if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
       return Refusal.SCTP;
+    }
+    if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
+      return Refusal.PRIVILEGED;
     }
     if (!constraintsHold(node)) {
       return Refusal.CONSTRAINTS;
@@ -140,12 +147,12 @@ public record Requirements(
         || node.getStatus().getShuttingDown();
   }
 
-  private boolean hasRuntime(Node node) {
+  private static boolean has(Node node, String name) {
     // Without an iterator: this runs for each node and each waiting service.
     var description = node.getDescription();
     for (var i = 0; i < description.getCapabilitiesCount(); i++) {
       var capability = description.getCapabilities(i);
-      if (capability.getName().equals(runtime)) {
+      if (capability.getName().equals(name)) {
         return capability.getAvailable();
       }
     }

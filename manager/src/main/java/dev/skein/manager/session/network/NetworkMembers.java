@@ -22,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Describes services, tasks, containers and nodes as members of networks. Pure functions of the
@@ -50,7 +51,13 @@ public final class NetworkMembers {
           NetworkService.newBuilder()
               .setServiceId(id)
               .addNames(service.getSpec().getName())
-              .addAllNames(joined.getAliasesList().stream().filter(Networks::isName).toList())
+              .addAllNames(
+                  Stream.concat(
+                          joined.getAliasesList().stream(),
+                          service.getSpec().getAliasesList().stream())
+                      .filter(Networks::isName)
+                      .distinct()
+                      .toList())
               .addAllPorts(service.getEndpoint().getPortsList());
       for (var ip : service.getEndpoint().getVirtualIpsList()) {
         if (ip.getNetworkId().equals(joined.getTarget())) {

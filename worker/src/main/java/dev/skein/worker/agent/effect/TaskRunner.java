@@ -3,6 +3,7 @@ package dev.skein.worker.agent.effect;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.model.Defaults;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskImages;
 import dev.skein.overlay.Attachment;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
@@ -189,7 +190,7 @@ public final class TaskRunner {
                 runtime(task)
                     .fetch(
                         task.id(),
-                        task.spec().getContainerSpec().getImage(),
+                        TaskImages.of(task.spec()),
                         progress -> events.accept(task.id(), new TaskEvent.Preparing(progress))));
     var _ = fetches.put(task.id(), fetch);
     // It may have been withdrawn before this fetch was known.

@@ -8,9 +8,13 @@ import dev.skein.host.file.SetAside;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.model.ContainerSettings;
+import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.Registries;
 import dev.skein.worker.runtime.Execution;
@@ -25,6 +29,7 @@ import dev.skein.worker.runtime.TaskServices;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.oci.Confinement;
+import dev.skein.worker.runtime.oci.MountedImage;
 import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.StagedMounts;
@@ -40,6 +45,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -61,10 +67,11 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   private final Engine engine;
   private final Registries registries;
   private volatile Function<String, RegistryAuth> logins = _ -> RegistryAuths.NONE;
+  private volatile boolean privileged;
   private final VolumeStore volumes;
   private final Leftovers leftovers;
   private final ContainerAccess access;
-  private final AtomicLong joined = new AtomicLong();
+  private final AtomicLong named = new AtomicLong();
   private @Nullable ImageStore images;
 
   private ContainerRuntime(ContainerRuntimeConfig config, TaskServices services)
@@ -143,7 +150,15 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       }
     }
     features.add(new Feature(Feature.PROCESS_TREE, true, "a pid namespace"));
+    if (privileged) {
+      features.add(new Feature(ContainerSettings.PRIVILEGED, true, "allowed"));
+    }
     return new RuntimeDescription("", features);
+  }
+
+  /// Sets whether containers may be privileged, or share the node's process namespace.
+  public void allowPrivileged(boolean allowed) {
+    privileged = allowed;
   }
 
   Registries registries() {
@@ -172,10 +187,20 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   @Override
-  public Fetched fetch(String taskId, String image, Consumer<String> progress) throws IOException {
-    var fetched = images().get(image, new ImageStore.Waiter(() -> logins.apply(taskId), progress));
+  public Fetched fetch(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    var home = ImageName.parse(names.getFirst()).host();
+    var fetched = new HashMap<String, Image>();
+    for (var name : names) {
+      // The task's login is for the registry of its own image, and no other may see it.
+      var atHome = ImageName.parse(name).host().equals(home);
+      var waiter =
+          new ImageStore.Waiter(() -> atHome ? logins.apply(taskId) : RegistryAuths.NONE, progress);
+      fetched.put(name, images().get(name, waiter));
+    }
+    var own = Objects.requireNonNull(fetched.get(names.getFirst()));
     return spec -> {
-      var container = prepare(OciSpec.merge(spec, fetched), fetched);
+      var container = prepare(OciSpec.merge(spec, own), own, fetched);
       return given -> start(container, given, List.of());
     };
   }
@@ -186,7 +211,9 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   record Furnished(
       TaskSpec spec, Image image, ContainerUser user, List<Mount> files, TaskMounts mounts) {}
 
-  private Furnished prepare(TaskSpec whole, Image image) throws RuntimeRejection, IOException {
+  /// @param fetched has the images of its mounts, by name
+  private Furnished prepare(TaskSpec whole, Image image, Map<String, Image> fetched)
+      throws RuntimeRejection, IOException {
     var id = whole.id();
     if (has(id)) {
       throw new RuntimeRejection("task " + id + " exists on this node already");
@@ -195,7 +222,24 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     remove(id);
     try {
       services.directory(id).create(new SpecFile(services.bootId(), whole), 0, 0);
-      return furnish(whole, image, engine.files(id, image.snapshot()));
+      var keys = new HashMap<MountSpec, String>();
+      for (var mount : OciSpec.container(whole).getMountsList()) {
+        if (fetched.containsKey(TaskImages.of(mount))) {
+          // Those of an earlier preparation may not have been collected yet.
+          keys.put(mount, unique(id));
+        }
+      }
+      var files = engine.files(id, image.snapshot(), keys.values());
+      var mounted = new HashMap<MountSpec, MountedImage>();
+      for (var key : keys.entrySet()) {
+        var source = Objects.requireNonNull(fetched.get(TaskImages.of(key.getKey())));
+        var own = engine.mountFiles(key.getValue(), source.snapshot());
+        mounted.put(
+            key.getKey(),
+            new MountedImage(
+                source.id(), ContainerUser.layers(own), own.getFirst().getOptionsList()));
+      }
+      return furnish(whole, image, files, mounted);
     } catch (IOException | RuntimeException | RuntimeRejection e) {
       remove(id);
       throw e;
@@ -210,20 +254,25 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     if (has(id)
         || (Files.exists(services.directory(id).spec()) && engine.snapshots().contains(id))) {
       engine.removeButFiles(id);
-      return furnish(whole, image, engine.files(id));
+      return furnish(whole, image, engine.files(id), Map.of());
     }
-    return prepare(whole, image);
+    return prepare(whole, image, Map.of());
   }
 
-  private Furnished furnish(TaskSpec whole, Image image, List<Mount> files)
+  private Furnished furnish(
+      TaskSpec whole, Image image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
       throws RuntimeRejection, IOException {
     var container = OciSpec.container(whole);
+    if (ContainerSettings.isPrivileged(container) && !privileged) {
+      throw new RuntimeRejection(ContainerSettings.NOT_PRIVILEGED);
+    }
     var user =
         ContainerUser.resolve(
             whole.user() == null ? "" : whole.user(), container.getGroupsList(), files);
     var copyUp =
         new CopyUp(volumes, ContainerUser.layers(files), services.directory(whole.id()).work());
-    return new Furnished(whole, image, user, files, new TaskMounts(whole.id(), container, copyUp));
+    return new Furnished(
+        whole, image, user, files, new TaskMounts(whole.id(), container, copyUp, mounted));
   }
 
   /// @param size the rows and columns of its terminal, or empty
@@ -236,6 +285,10 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     var log = services.follow(spec);
     try (var staged = stagedMounts();
         var streams = new ContainerStreams()) {
+      // Not sooner: the task that this one replaces writes to its volumes until it has stopped.
+      for (var warning : ready.mounts.seed(ready.user.uid(), ready.user.gid())) {
+        log.say(warning);
+      }
       ready.mounts.stage(staged);
       var binds = given.and(Map.of(), access.socketBinds(container)).binds();
       var made =
@@ -266,6 +319,11 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       engine.retire(id);
       throw e;
     }
+  }
+
+  /// A name that no daemon has given before.
+  private String unique(String prefix) {
+    return prefix + "-" + services.clock().millis() + "-" + named.incrementAndGet();
   }
 
   StagedMounts stagedMounts() {
@@ -319,8 +377,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   @Override
   public Execution exec(String taskId, List<String> command, Duration timeout) throws IOException {
     findRunning(taskId);
-    var id = "probe-" + services.clock().millis() + "-" + joined.incrementAndGet();
-    return new JoinedProcess(engine, taskId, id, daemonId)
+    return new JoinedProcess(engine, taskId, unique("probe"), daemonId)
         .run(command, services.directory(taskId).path(), timeout);
   }
 

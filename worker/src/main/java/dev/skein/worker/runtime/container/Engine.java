@@ -33,6 +33,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
@@ -49,6 +51,9 @@ final class Engine implements AutoCloseable {
 
   /// Tells the snapshots of containers from those of images.
   private static final String TASK_LABEL = "skein.task";
+
+  private static final String KEEPS =
+      "containerd.io/gc.ref.snapshot." + Containerd.SNAPSHOTTER + "/";
 
   private final List<Path> sockets;
   private final String namespace;
@@ -98,9 +103,17 @@ final class Engine implements AutoCloseable {
   }
 
   /// Makes a container's own files, on top of an image's.
-  List<Mount> files(String id, String image) throws IOException {
-    var labels = Map.of("containerd.io/gc.root", "true", TASK_LABEL, id);
+  ///
+  /// @param mounts the keys for [#mountFiles]; containerd collects those when these files are gone
+  List<Mount> files(String id, String image, Collection<String> mounts) throws IOException {
+    var labels = new HashMap<>(Map.of("containerd.io/gc.root", "true", TASK_LABEL, id));
+    mounts.forEach(key -> labels.put(KEEPS + labels.size(), key));
     return containerd().prepareSnapshot(id, image, labels, Containerd.LATER);
+  }
+
+  /// Makes the files of one of a container's mounts, on top of an image's.
+  List<Mount> mountFiles(String key, String image) throws IOException {
+    return containerd().prepareSnapshot(key, image, Map.of(), Containerd.LATER);
   }
 
   /// The files that a container has.

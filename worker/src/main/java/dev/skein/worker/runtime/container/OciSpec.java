@@ -148,6 +148,10 @@ final class OciSpec {
     spec.addProperty("hostname", HostFiles.hostname(task.id(), container(task), network));
     fill(spec.getAsJsonObject("process"), task, user);
     Confinement.apply(container(task), spec);
+    if (container(task).getShmSize() > 0) {
+      // The last size counts.
+      OciJson.mountOptions(spec, "/dev/shm").add("size=" + container(task).getShmSize());
+    }
     var linux = spec.getAsJsonObject("linux");
     linux.addProperty("cgroupsPath", cgroup);
     connect(linux, container(task), network);
@@ -189,6 +193,10 @@ final class OciSpec {
     process.add(
         "env",
         array(task.env().entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList()));
+    if (container.getInit() && container.getHostPid()) {
+      // Only process 1 gets the orphans without asking for them.
+      process.getAsJsonArray("env").add("TINI_SUBREAPER=1");
+    }
     process.addProperty("cwd", task.workdir());
   }
 

@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.oci;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
 import dev.skein.model.ContainerSettings;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeviceMapping;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -36,6 +38,9 @@ public final class Confinement {
           "CAP_SETPCAP",
           "CAP_SETUID",
           "CAP_SYS_CHROOT");
+
+  /// The entries of `/dev` of which every container has its own.
+  private static final Set<String> OWN_DEVICES = Set.of("pts", "ptmx", "shm", "mqueue", "console");
 
   // Parts of a file's mode; see inode(7).
   private static final int FILE_TYPE = 0170000;
@@ -64,10 +69,11 @@ public final class Confinement {
     }
     var privileges = container.getPrivileges();
     process.addProperty("noNewPrivileges", privileges.getNoNewPrivileges());
-    if (!privileges.getSeccomp().getMode().equals("unconfined")) {
+    var confined = !container.getPrivileged();
+    if (confined && !privileges.getSeccomp().getMode().equals("unconfined")) {
       linux.add("seccomp", Seccomp.of(privileges.getSeccomp(), capabilities));
     }
-    if (!privileges.getAppArmor().getMode().equals("disabled") && AppArmor.IS_LOADED) {
+    if (confined && !privileges.getAppArmor().getMode().equals("disabled") && AppArmor.IS_LOADED) {
       process.addProperty("apparmorProfile", AppArmor.PROFILE);
     }
     // Also 0, where that is allowed: the container would inherit containerd's protection.
@@ -84,10 +90,49 @@ public final class Confinement {
         allow(each, linux);
       }
     }
+    if (!confined) {
+      unconfine(spec);
+    }
+    if (container.getHostPid()) {
+      linux
+          .getAsJsonArray("namespaces")
+          .asList()
+          .removeIf(each -> each.getAsJsonObject().get("type").getAsString().equals("pid"));
+    }
+  }
+
+  /// Gives the container all devices of the node, and lets it write to `/proc` and `/sys`.
+  private static void unconfine(JsonObject spec) throws RuntimeRejection, IOException {
+    var linux = spec.getAsJsonObject("linux");
+    linux.remove("maskedPaths");
+    linux.remove("readonlyPaths");
+    for (var target : List.of("/sys", "/sys/fs/cgroup")) {
+      OciJson.mountOptions(spec, target).remove(new JsonPrimitive("ro"));
+    }
+    for (var entry : Objects.requireNonNull(Path.of("/dev").toFile().listFiles())) {
+      if (OWN_DEVICES.contains(entry.getName())) {
+        continue;
+      }
+      try (var files = Files.find(entry.toPath(), Integer.MAX_VALUE, (_, file) -> file.isOther())) {
+        for (var file : files.toList()) {
+          var type = (int) Files.getAttribute(file, "unix:mode") & FILE_TYPE;
+          if (type == CHARACTER_DEVICE || type == BLOCK_DEVICE) {
+            allow(DeviceMapping.newBuilder().setPathOnHost(file.toString()).build(), linux);
+          }
+        }
+      }
+    }
+    // Also those that appear later.
+    var rules = linux.getAsJsonObject("resources").getAsJsonArray("devices").asList();
+    rules.subList(1, rules.size()).clear();
+    rules.getFirst().getAsJsonObject().addProperty("allow", true);
   }
 
   /// Docker's rules: a name beats `ALL`, and otherwise adding beats dropping.
   private static Set<String> capabilities(ContainerSpec container) {
+    if (container.getPrivileged()) {
+      return new TreeSet<>(Host.CAPABILITIES);
+    }
     var added =
         container.getCapabilityAddList().stream().map(ContainerSettings::capability).toList();
     var dropped =

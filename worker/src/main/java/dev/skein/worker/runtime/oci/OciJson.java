@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.oci;
 
 import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.IOException;
@@ -20,6 +21,16 @@ public final class OciJson {
   /// A new specification with the parts that never vary.
   public static JsonObject base() {
     return FIXED.deepCopy();
+  }
+
+  /// The options of one of the mounts that [#base] has, to be changed.
+  public static JsonArray mountOptions(JsonObject spec, String target) {
+    return spec.getAsJsonArray("mounts").asList().stream()
+        .map(JsonElement::getAsJsonObject)
+        .filter(mount -> mount.get("destination").getAsString().equals(target))
+        .findFirst()
+        .orElseThrow()
+        .getAsJsonArray("options");
   }
 
   /// The texts as a JSON list.

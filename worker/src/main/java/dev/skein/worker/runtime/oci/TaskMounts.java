@@ -7,10 +7,12 @@ import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Volume;
 import dev.skein.worker.runtime.Provisions.Bind;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.FileSystemSource;
+import dev.skein.worker.volume.Seed;
 import dev.skein.worker.volume.StagedMounts;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
@@ -35,15 +37,29 @@ public final class TaskMounts {
   private final VolumeStore store;
   private final List<Path> layers;
   private final ContainerSpec container;
+  private final Path scratch;
+
+  /// What volumes and image mounts show.
   private final Map<MountSpec, FileSystemSource> volumes = new HashMap<>();
 
+  private final Map<Volume, MountedImage> seeds = new HashMap<>();
+
   /// Makes and fills the task's volumes. The task keeps them until the store releases it.
-  public TaskMounts(String taskId, ContainerSpec container, CopyUp copyUp) throws IOException {
+  ///
+  /// @param images of the mounts that have one
+  public TaskMounts(
+      String taskId, ContainerSpec container, CopyUp copyUp, Map<MountSpec, MountedImage> images)
+      throws IOException {
     this.container = container;
     store = copyUp.store();
     layers = copyUp.layers();
+    scratch = copyUp.scratch();
     for (var mount : container.getMountsList()) {
+      var image = images.get(mount);
       if (mount.getType() != MountType.MOUNT_TYPE_VOLUME) {
+        if (image != null) {
+          volumes.put(mount, new FileSystemSource("overlay", "overlay", image.options()));
+        }
         continue;
       }
       var options = mount.getVolumeOptions();
@@ -54,14 +70,28 @@ public final class TaskMounts {
               .putAllLabels(options.getLabelsMap())
               .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
       var volume = copyUp.store().acquire(request.build(), taskId, mount.getTarget());
-      if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
+      if (image != null) {
+        seeds.put(volume, image);
+      } else if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
         copyUp.fill(volume, mount.getTarget());
       }
       volumes.put(mount, FileSystemSource.of(volume));
     }
   }
 
-  /// Mounts the volumes of servers and devices on the node. Call it before [#apply].
+  /// Brings the files of their seeds into the volumes, for the container's user.
+  ///
+  /// @return a warning for each volume that keeps its files
+  public List<String> seed(int uid, int gid) throws IOException {
+    var warnings = new ArrayList<String>();
+    for (var entry : seeds.entrySet()) {
+      var seed = new Seed(entry.getValue().id(), entry.getValue().layers(), scratch);
+      seed.plant(store, entry.getKey(), uid, gid).ifPresent(warnings::add);
+    }
+    return warnings;
+  }
+
+  /// Mounts images, and the volumes of servers and devices, on the node. Call it before [#apply].
   public void stage(StagedMounts staged) throws IOException {
     for (var entry : volumes.entrySet()) {
       entry.setValue(staged.stage(entry.getValue()));
@@ -188,10 +218,16 @@ public final class TaskMounts {
     return new FileSystemSource("tmpfs", "tmpfs", options);
   }
 
-  /// The volume, or the part of it that the mount's subpath names.
+  private static String subpath(MountSpec mount) {
+    return mount.hasImageOptions()
+        ? mount.getImageOptions().getSubpath()
+        : mount.getVolumeOptions().getSubpath();
+  }
+
+  /// The volume or image, or the part of it that the mount's subpath names.
   private static FileSystemSource part(FileSystemSource volume, MountSpec mount)
       throws RuntimeRejection, IOException {
-    var subpath = mount.getVolumeOptions().getSubpath();
+    var subpath = subpath(mount);
     if (subpath.isEmpty()) {
       return volume;
     }
@@ -200,7 +236,8 @@ public final class TaskMounts {
     }
     var part = ConfinedPaths.resolve(Path.of(volume.device()).normalize(), subpath);
     if (!Files.exists(part)) {
-      throw new RuntimeRejection("volume " + mount.getSource() + " has no subpath " + subpath);
+      var kind = mount.hasImageOptions() ? "image " : "volume ";
+      throw new RuntimeRejection(kind + mount.getSource() + " has no subpath " + subpath);
     }
     return new FileSystemSource(volume.type(), part.toString(), volume.options());
   }

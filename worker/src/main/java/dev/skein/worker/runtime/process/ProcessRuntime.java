@@ -112,7 +112,7 @@ public final class ProcessRuntime extends SupervisingRuntime<SupervisedTask> {
   }
 
   @Override
-  public Fetched fetch(String taskId, String image, Consumer<String> progress) {
+  public Fetched fetch(String taskId, List<String> images, Consumer<String> progress) {
     return this::prepare;
   }
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.host.process.Awaiting;
+import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Exit;
@@ -145,7 +146,7 @@ final class ContainerLab {
   }
 
   TaskRuntime.Prepared prepare(TaskSpec spec, Consumer<String> progress) throws Exception {
-    return runtime.fetch(spec.id(), OciSpec.container(spec).getImage(), progress).prepare(spec);
+    return runtime.fetch(spec.id(), TaskImages.of(OciSpec.container(spec)), progress).prepare(spec);
   }
 
   RunningTask run(TaskSpec spec) throws Exception {
@@ -164,8 +165,10 @@ final class ContainerLab {
   static TaskSpec script(String id, String image, String settings, String script)
       throws IOException {
     var spec = TextFormat.parse(settings, ContainerSpec.class).toBuilder().setImage(image);
-    return TaskSpec.of(id, List.of("sh", "-c", script))
-        .withContainer(ContainerOptions.of(spec.build()));
+    var task =
+        TaskSpec.of(id, List.of("sh", "-c", script))
+            .withContainer(ContainerOptions.of(spec.build()));
+    return spec.getUser().isEmpty() ? task : task.withUser(spec.getUser());
   }
 
   /// Runs a [#script] to its end, removes it and returns its lines.

@@ -113,6 +113,74 @@ class ContainerMountsTest {
         .hasMessageContaining("invalid volume name");
   }
 
+  /// An image of files with these names and contents.
+  private static String shipment(String tag, String... files) throws Exception {
+    var directory = Files.createDirectory(lab.directory.resolve("shipment-" + tag));
+    for (var i = 0; i < files.length; i += 2) {
+      var file = directory.resolve(files[i]);
+      Files.createDirectories(file.getParent());
+      Files.writeString(file, files[i + 1] + "\n");
+    }
+    return lab.registry.push("shipment", tag, Map.of(), List.of(Layers.pack(directory)));
+  }
+
+  private static String imageMount(String source, String target, String subpath, boolean readOnly) {
+    return "mounts {type: MOUNT_TYPE_IMAGE source: '%s' target: '%s' image_options {subpath: '%s'} read_only: %s}"
+        .formatted(source, target, subpath, readOnly);
+  }
+
+  @Test
+  void anImageMountHasALayerOfItsOwnThatOutlivesTheDaemonAndGoesWithItsTask() throws Exception {
+    var site = shipment("site", "file", "shipped");
+    var mounts =
+        imageMount(site, "/site", "", true)
+            + imageMount(site, "/etc/app.conf", "file", false)
+            + imageMount(image, "/linked", "escape", true);
+    lab.run(
+        ContainerLab.script(
+            "mounted",
+            lab.image,
+            mounts,
+            "echo edited-by-task >/etc/app.conf; touch /site/x 2>&1; ls /linked; cat /site/file;"
+                + " sleep 1000"));
+    lab.awaitLine("mounted", "shipped");
+    assertThat(lab.lines("mounted"))
+        .containsExactly("touch: /site/x: Read-only file system", "group", "passwd", "shipped");
+    // Its removal makes containerd collect what nothing keeps.
+    assertThat(lab.output(lab.image, mounts, "cat /etc/app.conf")).containsExactly("shipped");
+    lab.withoutRuntime(() -> {});
+    assertThat(lab.runtime().adopt()).containsKey("mounted");
+    assertThat(lab.root("mounted").resolve("etc/app.conf")).hasContent("edited-by-task");
+    var options =
+        Files.readString(lab.root("mounted").resolveSibling("mounts"))
+            .split(" /etc/app.conf ", 2)[1];
+    var layer = Path.of(options.split("upperdir=", 2)[1].split(",", 2)[0]);
+    assertThat(layer.resolve("file")).exists();
+    lab.runtime().remove("mounted");
+    ContainerLab.await(() -> !Files.exists(layer));
+    assertThatThrownBy(() -> lab.output(lab.image, imageMount(site, "/x", "none", true), "true"))
+        .hasMessage("image " + site + " has no subpath none");
+  }
+
+  @Test
+  void aSeededVolumeFollowsItsSeedUntilTheServiceChangesAShippedFile() throws Exception {
+    var first =
+        volume("seeded", "/data", "seed_image: '%s'".formatted(shipment("1", "a/b", "one")));
+    var second =
+        volume("seeded", "/data", "seed_image: '%s'".formatted(shipment("2", "a/b", "two")));
+    assertThat(
+            lab.output(
+                image, first + " user: 'web'", "ls /data; echo own >/data/a/c; cat /data/a/*"))
+        .containsExactly("a", "one", "own");
+    assertThat(
+            lab.output(image, second, "cat /data/a/*; stat -c %U /data/a/b; echo mine >/data/a/b"))
+        .containsExactly("two", "own", "web");
+    assertThat(lab.output(image, first, "cat /data/a/b"))
+        .hasSize(2)
+        .contains("mine")
+        .anyMatch(line -> line.matches("skein: volume seeded keeps its data .* has changed a/b.*"));
+  }
+
   @Test
   void theImagesVolumeIsAnonymousAndGoesWithItsTask() throws Exception {
     ContainerLab.exitOf(lab.run(ContainerLab.script("cached", image, "", "touch /cache/x")));

@@ -131,6 +131,51 @@ class ContainerSettingsTest {
   }
 
   @Test
+  void privilegesNeedTheNodesConsentAndLiftEveryConfinement() throws Exception {
+    lab.runtime().allowPrivileged(false);
+    assertThatThrownBy(() -> output("privileged: true", "true"))
+        .hasMessageContaining("allow-privileged");
+    assertThatThrownBy(() -> output("host_pid: true", "true"))
+        .hasMessageContaining("allow-privileged");
+    lab.runtime().allowPrivileged(true);
+    var own = Files.readAllLines(Path.of("/proc/self/status"));
+    var script =
+        "grep CapBnd /proc/self/status; unshare true && echo unfiltered; grep -c ' /proc/'"
+            + " /proc/mounts; grep -o ' /sys sysfs r.' /proc/mounts; grep -o size=8192k"
+            + " /proc/mounts; ls /dev | wc -l";
+    var lines = output("privileged: true shm_size: 8388608", script);
+    assertThat(own).contains(lines.getFirst());
+    assertThat(lines).containsSequence("unfiltered", "0", " /sys sysfs rw", "size=8192k");
+    assertThat(Integer.parseInt(lines.getLast()))
+        .isGreaterThan(Integer.parseInt(output("", "ls /dev | wc -l").getFirst()));
+  }
+
+  @Test
+  void inTheNodesProcessNamespaceAllProcessesEndWithTheTask() throws Exception {
+    lab.runtime().allowPrivileged(true);
+    var task =
+        lab.run(
+            ContainerLab.script(
+                "seeing",
+                lab.image,
+                "host_pid: true",
+                "trap 'exit 7' TERM; sleep 1000 & echo $!; wait"));
+    ContainerLab.await(() -> !lab.lines("seeing").isEmpty());
+    var child = ProcessHandle.of(Long.parseLong(lab.lines("seeing").getFirst())).orElseThrow();
+    assertThat(child.parent().orElseThrow().pid()).isEqualTo(task.pid());
+    var seen =
+        lab.runtime()
+            .exec(
+                "seeing",
+                List.of("cat", "/proc/" + ProcessHandle.current().pid() + "/comm"),
+                ContainerLab.LIMIT);
+    assertThat(seen.output()).isEqualTo("java");
+    assertThat(lab.runtime().stop("seeing", null, ContainerLab.LIMIT).get().code()).isEqualTo(7);
+    ContainerLab.await(() -> !child.isAlive());
+    lab.runtime().remove("seeing");
+  }
+
+  @Test
   void aUlimitAboveTheNodesMaximumIsCutWithAWarning() throws Exception {
     var settings = "ulimits {name: 'nofile' soft: 123 hard: -1}";
     lab.run(ContainerLab.script("cut", lab.image, settings, "ulimit -Hn; sleep 1000"));

@@ -121,7 +121,7 @@ class ImagePullTest {
             .start(
                 () -> {
                   try {
-                    lab.runtime().fetch("waiting", image, progress -> {});
+                    lab.runtime().fetch("waiting", List.of(image), progress -> {});
                   } catch (IOException e) {
                     failures.add(e.getMessage());
                   }
@@ -242,7 +242,7 @@ class ImagePullTest {
   }
 
   private static List<ImageName> pulledNames(String image) throws IOException {
-    lab.runtime().fetch("base", image, _ -> {});
+    lab.runtime().fetch("base", List.of(image), _ -> {});
     return lab.runtime().images().records().find(image).orElseThrow().names();
   }
 
@@ -340,7 +340,7 @@ class ImagePullTest {
     var images = new ArrayList<String>();
     for (var name : List.of("used", "named", "idle")) {
       images.add(lab.registry.push(name, "1", Map.of("Labels", Map.of("name", name)), layers()));
-      lab.runtime().fetch(name, images.getLast(), _ -> {});
+      lab.runtime().fetch(name, List.of(images.getLast()), _ -> {});
     }
     lab.run(ContainerLab.task("used", images.getFirst(), "sleep", "1000"));
     var store = lab.runtime().images();

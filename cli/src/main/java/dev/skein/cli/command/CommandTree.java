@@ -90,7 +90,9 @@ final class CommandTree {
       case "images" -> "'skein image ls'";
       case "pull" -> "'skein image pull'";
       case "rmi" -> "'skein image rm'";
-      case "up", "down" -> "'skein dev " + word + "' for a local cluster";
+      case "up", "down" ->
+          "'skein dev " + word + "' for a local cluster, or 'skein stack " + word + "'";
+      case "compose", "deploy", "build" -> "'skein stack deploy'";
       default -> null;
     };
   }

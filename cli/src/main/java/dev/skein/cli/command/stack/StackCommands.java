@@ -11,6 +11,17 @@ public final class StackCommands {
   public static Group group() {
     return new Group(
         "Manage stacks: the services, networks, secrets and configs of Compose projects",
-        List.of(new Entry("config", "Print a project as Skein reads it", StackConfig::leaf)));
+        List.of(
+            new Entry("deploy", List.of("up"), "Build and deploy a project", StackDeploy::deploy),
+            new Entry("diff", "Show what a deployment would change", StackDeploy::diff),
+            new Entry("config", "Print a project as Skein reads it", StackConfig::leaf),
+            new Entry("ls", List.of("list"), "List stacks", StackListings::stacks),
+            new Entry("services", "List the services of a stack", StackListings::services),
+            new Entry("ps", "List the tasks of a stack", StackListings::tasks),
+            new Entry("logs", "Show what a stack has printed", StackLogs::leaf),
+            new Entry("history", "List the revisions of a stack", StackRevisions::history),
+            new Entry(
+                "rollback", "Take a stack back to an earlier revision", StackRevisions::rollback),
+            new Entry("rm", List.of("remove", "down"), "Remove stacks", StackRemoval::leaf)));
   }
 }

@@ -1,0 +1,95 @@
+package dev.skein.cli.command.stack;
+
+import com.google.gson.JsonArray;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.model.LetterCase;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.StackChange;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/// Prints what a deployment changes.
+
+final class Changes {
+  private static final Pattern DIGEST = Pattern.compile("(@sha256:[0-9a-f]{12})[0-9a-f]{52}");
+
+  private Changes() {}
+
+  /// Prints the answer to a dry run, field by field, and returns the exit code.
+  static int preview(
+      CommandContext context, Arguments arguments, String stack, DeployStackResponse answer) {
+    answer.getWarningsList().forEach(context::warn);
+    if ("json".equals(arguments.text("format"))) {
+      var changes = new JsonArray();
+      answer.getChangesList().forEach(change -> changes.add(ProtoJson.toJson(change)));
+      context.out().println(Json.writeIndented(changes));
+    } else if (answer.getChangesCount() == 0) {
+      context.println("Stack " + stack + " is up to date.");
+    } else {
+      for (var change : answer.getChangesList()) {
+        lines(change).forEach(line -> context.println(UserText.oneLine(line)));
+      }
+      var replaced =
+          answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
+      context.println(
+          "%s would be replaced.".formatted(replaced == 0 ? "No task" : tasks(replaced)));
+    }
+    return arguments.is("exit-code") && answer.getChangesCount() > 0
+        ? ExitCode.FAILURE
+        : ExitCode.SUCCESS;
+  }
+
+  /// One line, such as `~ update service shop_web`.
+  static String headline(StackChange change) {
+    var action =
+        switch (change.getAction()) {
+          case STACK_ACTION_CREATE -> "+ create ";
+          case STACK_ACTION_REMOVE -> "- remove ";
+          default -> "~ update ";
+        };
+    var kind = LetterCase.lower(change.getKind().name().replace("OBJECT_KIND_", ""));
+    return action + kind + " " + change.getName();
+  }
+
+  private static List<String> lines(StackChange change) {
+    var lines = new ArrayList<>(List.of(headline(change)));
+    for (var field : change.getFieldsList()) {
+      var before = shown(field.getBefore());
+      var after = shown(field.getAfter());
+      if (field.hasBefore() && field.hasAfter()) {
+        lines.add("    ~ %s: %s -> %s".formatted(field.getPath(), before, after));
+      } else if (field.hasBefore()) {
+        lines.add("    - %s: %s".formatted(field.getPath(), before));
+      } else if (field.hasAfter()) {
+        lines.add("    + %s: %s".formatted(field.getPath(), after));
+      } else {
+        lines.add("    ~ " + field.getPath());
+      }
+    }
+    if (change.getReplacedCount() > 0) {
+      lines.add(
+          "    replaces %s: %s%s"
+              .formatted(
+                  tasks(change.getReplacedCount()),
+                  String.join(", ", change.getReplacedTasksList()),
+                  change.getReplacedCount() > change.getReplacedTasksCount() ? ", …" : ""));
+    }
+    return lines;
+  }
+
+  private static String shown(String value) {
+    return DIGEST
+        .matcher(value.replace("@" + StackImages.UNKNOWN, " (a new build)"))
+        .replaceAll("$1");
+  }
+
+  private static String tasks(long count) {
+    return count + (count == 1 ? " task" : " tasks");
+  }
+}

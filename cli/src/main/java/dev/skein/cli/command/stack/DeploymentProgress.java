@@ -1,0 +1,214 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.LogFrames;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.client.UnreachableException;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.progress.LiveLines;
+import dev.skein.model.LetterCase;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.StackStatus;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Follows a deployment that the leader carries out, with one line for each service.
+final class DeploymentProgress {
+  static final List<Flag> FLAGS =
+      List.of(
+          Flag.bool("dry-run", "Only show what would change"),
+          Flag.bool("detach", 'd', "Do not wait for the services"),
+          Flag.bool("quiet", 'q', "Print no progress"));
+
+  private static final long WAIT_NANOS = 100_000_000;
+
+  /// Maximum time without an answer from the managers.
+  private static final long SILENCE_NANOS_MAX = 60_000_000_000L;
+
+  private static final int LOG_LINES = 20;
+
+  private final CommandContext context;
+  private final String stack;
+  private final boolean quiet;
+  private EngineClient client;
+
+  private DeploymentProgress(CommandContext context, String stack, boolean quiet) {
+    this.context = context;
+    this.stack = stack;
+    this.quiet = quiet;
+    this.client = context.client();
+  }
+
+  /// Prints what has begun, waits for its end as [#FLAGS] say, and returns the exit code.
+  static int follow(
+      CommandContext context, Arguments arguments, String stack, DeployStackResponse begun)
+      throws IOException {
+    begun.getWarningsList().forEach(context::warn);
+    var progress = new DeploymentProgress(context, stack, arguments.is("quiet"));
+    try {
+      begun.getChangesList().forEach(change -> progress.say(Changes.headline(change)));
+      if (arguments.is("detach")) {
+        progress.say(
+            begun.getChangesCount() == 0
+                ? "Nothing to change in stack %s.".formatted(stack)
+                : "Revision %d of stack %s is being deployed."
+                    .formatted(begun.getRevision(), stack));
+        return ExitCode.SUCCESS;
+      }
+      return progress.follow(begun);
+    } finally {
+      progress.client.close();
+    }
+  }
+
+  private int follow(DeployStackResponse begun) throws IOException {
+    context.interrupts().arm();
+    var end = await(begun.getRevision(), begun.getChangesCount() == 0);
+    if (end == null) {
+      return interrupted();
+    }
+    if (end.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
+      say(
+          (begun.getChangesCount() == 0
+                  ? "Stack %s is up to date (revision %d)."
+                  : "Stack %s is deployed (revision %d).")
+              .formatted(stack, end.getRevision()));
+      return ExitCode.SUCCESS;
+    }
+    explain(end);
+    if (end.getRollbackRevision() == 0) {
+      return ExitCode.FAILURE;
+    }
+    say("Rolling back:");
+    var back = await(end.getRollbackRevision(), false);
+    if (back == null) {
+      var _ = interrupted();
+    } else if (back.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
+      context.printError(
+          "Stack %s was rolled back (revision %d).".formatted(stack, back.getRevision()));
+    } else {
+      explain(back);
+    }
+    return ExitCode.FAILURE;
+  }
+
+  private int interrupted() {
+    context.printError("The deployment continues. To follow it: skein stack history " + stack);
+    return ExitCode.UNKNOWN;
+  }
+
+  /// The status at the deployment's end; null after `^C`.
+  ///
+  /// @param unchanged whether to show nothing of a deployment that is over already
+  private @Nullable StackStatus await(long revision, boolean unchanged) throws IOException {
+    var lines = new LiveLines(context);
+    var target = Stacks.query(stack, "status").with("revision", revision).toString();
+    var answeredAt = context.nanoTime();
+    var silent = unchanged;
+    do {
+      var begun = context.nanoTime();
+      try {
+        var status = new TypedClient(client).get(target, StackStatus.getDefaultInstance());
+        answeredAt = context.nanoTime();
+        silent &= status.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+        if (!quiet && !silent) {
+          lines.show(lines(status));
+        }
+        if (status.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
+          return status;
+        }
+      } catch (ApiException | UnreachableException e) {
+        if (e instanceof ApiException refusal && refusal.status() != 503) {
+          throw e;
+        }
+        if (context.nanoTime() - answeredAt > SILENCE_NANOS_MAX) {
+          var _ = interrupted();
+          throw e;
+        }
+        // In a local cluster, the next client finds another manager.
+        client.close();
+        client = context.client();
+      }
+      // Judging a large stack takes a while: pause for as long, to spare the leader.
+      if (context.interrupts().await(Math.max(WAIT_NANOS, answeredAt - begun))) {
+        return null;
+      }
+    } while (true);
+  }
+
+  private static Map<String, String> lines(StackStatus status) {
+    var width = 1;
+    for (var service : status.getServicesList()) {
+      width = Math.max(width, service.getName().length());
+    }
+    var lines = new LinkedHashMap<String, String>();
+    for (var service : status.getServicesList()) {
+      var state = LetterCase.lower(service.getState().name().replace("STACK_SERVICE_STATE_", ""));
+      var line =
+          ("%-" + width + "s  %-9s  %d/%d  %s")
+              .formatted(
+                  service.getName(),
+                  state,
+                  service.getAchievedTasks(),
+                  service.getWantedTasks(),
+                  service.getMessage());
+      lines.put(service.getName(), line.stripTrailing());
+    }
+    return lines;
+  }
+
+  private void explain(StackStatus failed) {
+    if (failed.getState() == DeploymentState.DEPLOYMENT_STATE_SUPERSEDED) {
+      context.printError(
+          "Another deployment of stack %s has taken over from revision %d."
+              .formatted(stack, failed.getRevision()));
+      return;
+    }
+    context.printError(
+        "Revision %d of stack %s failed: %s"
+            .formatted(failed.getRevision(), stack, failed.getMessage()));
+    if (!failed.getFailedTaskId().isEmpty()) {
+      try {
+        printLog(failed.getFailedTaskId());
+      } catch (IOException e) {
+        context.printError("The task's log can't be read: " + e.getMessage());
+      }
+    }
+  }
+
+  private void printLog(String task) throws IOException {
+    var query = Query.of("/tasks", task).path("/logs").with("stdout", 1).with("stderr", 1);
+    var text = new ByteArrayOutputStream();
+    try (var own = context.client()) {
+      var frames = new LogFrames(own.stream(query.with("tail", LOG_LINES).toString()).body());
+      for (var frame = frames.next(); frame != null; frame = frames.next()) {
+        text.writeBytes(frame.payload());
+      }
+    }
+    if (text.size() > 0) {
+      context.printError("The last lines of task " + Human.shortId(task) + ":");
+      text.toString(StandardCharsets.UTF_8)
+          .lines()
+          .forEach(line -> context.printError("  | " + Human.ellipsis(line, 1000)));
+    }
+  }
+
+  private void say(String line) {
+    if (!quiet) {
+      context.announce(UserText.oneLine(line));
+    }
+  }
+}

@@ -1,0 +1,179 @@
+package dev.skein.cli.command.stack;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.client.UnknownOutcomeException;
+import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.StackContent;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/// `skein stack deploy` and `skein stack diff`
+final class StackDeploy {
+  private static final String USAGE = "[OPTIONS] [STACK] [SERVICE...]";
+
+  /// The leader answers an identical request with the revision that it has made of the first.
+  private static final int ATTEMPTS = 3;
+
+  private static final List<Flag> FLAGS =
+      List.of(
+          Flag.list("service", 's', "name", "Only this service; can be repeated"),
+          Flag.bool("prune", "Remove the services that are not in the file"),
+          Flag.choice(
+                  "resolve-image",
+                  "When to look up an image's digest and platforms",
+                  "always",
+                  "changed",
+                  "never")
+              .byDefault("always"),
+          Flag.bool("with-registry-auth", "Give the services your logins for their registries"));
+
+  private StackDeploy() {}
+
+  static Leaf deploy() {
+    return Leaf.of(
+            USAGE,
+            "Build a Compose project's images, bring them to the nodes, start the services in"
+                + " order, and wait until all are healthy. The stack's name is the project's,"
+                + " unless you give another.")
+        .flags(ComposeFlags.FLAGS)
+        .flags(FLAGS)
+        .flags(
+            Flag.bool("build", "Build the images even if their files are unchanged"),
+            Flag.bool("rollback-on-failure", "Take the whole stack back if it fails"),
+            Flag.duration("timeout", "Fail if the stack is not healthy by then").byDefault("10m"))
+        .flags(DeploymentProgress.FLAGS)
+        .examples(
+            "skein stack deploy",
+            "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
+            "skein stack deploy --service web")
+        .calls(
+            (context, arguments, client) ->
+                run(context, arguments, client, arguments.is("dry-run")));
+  }
+
+  static Leaf diff() {
+    return Leaf.of(USAGE, "Show what a deployment would change, and which tasks it would replace.")
+        .flags(ComposeFlags.FLAGS)
+        .flags(FLAGS)
+        .flags(
+            Flag.choice("format", "How to print the changes", "text", "json").byDefault("text"),
+            Flag.bool("exit-code", "Exit with 1 if something would change"))
+        .examples("skein stack diff", "skein stack diff --prune -c stack.yml shop")
+        .calls((context, arguments, client) -> run(context, arguments, client, true));
+  }
+
+  private static int run(
+      CommandContext context, Arguments arguments, EngineClient client, boolean dryRun)
+      throws IOException {
+    var words = arguments.positional();
+    var given = words.isEmpty() ? "" : ForEachArgument.requireName(words.getFirst());
+    var chosen = new ArrayList<>(arguments.texts("service"));
+    words.stream().skip(1).forEach(chosen::add);
+
+    var problems = new Problems();
+    var project =
+        ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
+    var conversion =
+        project == null
+            ? null
+            : Conversion.of(project, given.isEmpty() ? project.name() : given, problems);
+    ComposeFlags.report(context, problems);
+    var stack = given.isEmpty() ? requireNonNull(project).name() : given;
+    var request = request(arguments, stack, requireNonNull(conversion).content(), chosen);
+    if (words.size() == 1 && !arguments.has("compose-file")) {
+      refuseServiceAsStack(client, requireNonNull(project), request);
+    }
+
+    var images = new StackImages(context, arguments, client, conversion, request);
+    images.resolve();
+    if (dryRun) {
+      return Changes.preview(
+          context, arguments, stack, send(client, images.asTheyWouldBe().setDryRun(true)));
+    }
+    if (images.needPublishing()) {
+      // A build takes long, and moves a tag: first let the leader find the request's errors.
+      var _ = send(client, images.unpublished().setDryRun(true));
+    }
+    return DeploymentProgress.follow(context, arguments, stack, send(client, images.published()));
+  }
+
+  private static DeployStackRequest request(
+      Arguments arguments, String stack, StackContent content, List<String> chosen)
+      throws FailureException {
+    var request =
+        DeployStackRequest.newBuilder()
+            .setName(stack)
+            .setContent(content)
+            .setPrune(arguments.is("prune"))
+            .setRollbackOnFailure(arguments.is("rollback-on-failure"));
+    var timeout = arguments.get("timeout", Long.class);
+    if (timeout != null) {
+      if (timeout <= 0) {
+        throw new UsageException("--timeout must be longer than 0");
+      }
+      request.setTimeout(Times.proto(Duration.ofNanos(timeout)));
+    }
+    if (request.getPrune() && !chosen.isEmpty()) {
+      throw new UsageException("--prune does not go with single services");
+    }
+    for (var service : chosen) {
+      request.addOnly(Stacks.service(stack, service, names(content)));
+    }
+    return request.build();
+  }
+
+  private static List<String> names(StackContent content) {
+    return content.getServicesList().stream().map(each -> each.getSpec().getName()).toList();
+  }
+
+  /// Compose's users write `up web` for one service. Here that would start a second stack.
+  private static void refuseServiceAsStack(
+      EngineClient client, Project project, DeployStackRequest request) throws IOException {
+    var word = request.getName();
+    var names = names(request.getContent());
+    if (names.size() > 1
+        && names.contains(word + "_" + word)
+        && !project.directory().endsWith(word)
+        && Stacks.services(client, word).isEmpty()) {
+      throw new UsageException(
+          ("%1$s is a service of this project, but the first argument names the stack. For that"
+                  + " service, use --service %1$s; for a new stack of that name, name the file with"
+                  + " -c")
+              .formatted(word));
+    }
+  }
+
+  private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
+      throws IOException {
+    var target = Stacks.query(request.getName(), "deploy").toString();
+    var typed = new TypedClient(client);
+    for (var attempt = 1; ; attempt++) {
+      try {
+        return Stacks.call(
+            () -> typed.post(target, request.build(), DeployStackResponse.getDefaultInstance()));
+      } catch (UnknownOutcomeException e) {
+        if (attempt == ATTEMPTS) {
+          throw e;
+        }
+      }
+    }
+  }
+}

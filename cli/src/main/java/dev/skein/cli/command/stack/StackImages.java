@@ -1,0 +1,268 @@
+package dev.skein.cli.command.stack;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.LoginStore;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.image.Build;
+import dev.skein.cli.image.ImagePublisher;
+import dev.skein.cli.image.Shipment;
+import dev.skein.model.ImageName;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.TaskImages;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.Distribution;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.StoredImage;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+
+/// Pins the images of a deployment to digests: those that it builds, those that hold its shipped
+/// files, and those of registries.
+final class StackImages {
+  /// Stands for the digest of an image that has not been made yet.
+  static final String UNKNOWN = "sha256:" + "0".repeat(64);
+
+  private static final int LOOKUPS_AT_ONCE = 8;
+
+  private final CommandContext context;
+  private final Arguments arguments;
+  private final EngineClient client;
+  private final DeployStackRequest request;
+  private final ImagePublisher publisher;
+  private final List<Build> builds;
+  private final List<Shipment> shipments;
+
+  /// By the names that the file gives the images.
+  private final Map<String, StoredImage> pins = new HashMap<>();
+
+  private final Map<String, JsonObject> logins = new HashMap<>();
+
+  StackImages(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      Conversion conversion,
+      DeployStackRequest request) {
+    this.context = context;
+    this.arguments = arguments;
+    this.client = client;
+    this.request = request;
+    this.publisher = new ImagePublisher(context, client);
+    var used = new HashSet<String>();
+    for (var spec : deployed()) {
+      used.addAll(TaskImages.of(spec.getTaskTemplate()));
+    }
+    this.builds =
+        conversion.builds().stream()
+            .filter(build -> request.getOnlyCount() == 0 || used.contains(build.tags().getFirst()))
+            .toList();
+    this.shipments =
+        conversion.shipments().stream().filter(each -> used.contains(each.tag())).toList();
+  }
+
+  private List<ServiceSpec> deployed() {
+    return request.getContent().getServicesList().stream()
+        .map(StackService::getSpec)
+        .filter(
+            spec -> request.getOnlyCount() == 0 || request.getOnlyList().contains(spec.getName()))
+        .toList();
+  }
+
+  /// Looks up the images that the project does not build. An image that can't be looked up keeps
+  /// its tag, with a warning.
+  void resolve() throws IOException {
+    var names = new TreeSet<String>();
+    for (var spec : deployed()) {
+      var task = spec.getTaskTemplate();
+      // The leader says what is wrong with a name.
+      if (RuntimeKind.of(task).hasImage()
+          && ImageName.isValid(task.getContainerSpec().getImage())) {
+        names.add(task.getContainerSpec().getImage());
+      }
+    }
+    builds.forEach(build -> names.remove(build.tags().getFirst()));
+    if (arguments.is("with-registry-auth")) {
+      var store = new LoginStore(context.environment());
+      for (var host :
+          names.stream().map(name -> ImageName.parse(name).host()).distinct().toList()) {
+        logins.put(host, store.get(host));
+      }
+    }
+    switch (arguments.text("resolve-image", "always")) {
+      case "never" -> names.clear();
+      case "changed" -> {
+        // The leader keeps the digest of an unchanged tag.
+        var running = new HashMap<String, String>();
+        for (var service : Stacks.services(client, request.getName())) {
+          running.put(service.getSpec().getName(), written(service.getSpec()));
+        }
+        names.retainAll(
+            deployed().stream()
+                .filter(spec -> !written(spec).equals(running.get(spec.getName())))
+                .map(spec -> spec.getTaskTemplate().getContainerSpec().getImage())
+                .toList());
+      }
+      default -> {}
+    }
+    lookUp(names);
+  }
+
+  private static String written(ServiceSpec spec) {
+    return spec.getLabelsOrDefault("com.docker.stack.image", "");
+  }
+
+  private void lookUp(Set<String> names) throws IOException {
+    var threads =
+        Executors.newFixedThreadPool(LOOKUPS_AT_ONCE, Thread.ofPlatform().daemon().factory());
+    try {
+      var answers = new LinkedHashMap<String, Future<StoredImage>>();
+      for (var name : names) {
+        var own = context.client();
+        answers.put(name, threads.submit(() -> lookUp(own, name)));
+      }
+      for (var answer : answers.entrySet()) {
+        await(answer.getKey(), answer.getValue());
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  private StoredImage lookUp(EngineClient own, String name) throws IOException {
+    try (own) {
+      var login = logins.get(ImageName.parse(name).host());
+      if (login != null) {
+        own.useRegistryAuth(login);
+      }
+      var found =
+          new TypedClient(own)
+              .get("/distribution/" + name + "/json", Distribution.getDefaultInstance());
+      var image = StoredImage.newBuilder().setDigest(found.getManifest().getDigest());
+      for (var platform : found.getPlatformsList()) {
+        image
+            .addPlatformsBuilder()
+            .setArchitecture(platform.getArchitecture())
+            .setOs(platform.getOs());
+      }
+      return image.build();
+    }
+  }
+
+  private void await(String name, Future<StoredImage> answer) throws IOException {
+    try {
+      pins.put(name, answer.get());
+    } catch (ExecutionException e) {
+      if (!(e.getCause() instanceof ApiException refusal)) {
+        throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
+      }
+      // The request that follows tells if this node is in no swarm.
+      if (refusal.status() != 503) {
+        context.warn(
+            "the digest of %s could not be looked up: %s".formatted(name, refusal.getMessage()));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException();
+    }
+  }
+
+  /// Whether [#published] may change the cluster's images.
+  boolean needPublishing() {
+    return !builds.isEmpty() || !shipments.isEmpty();
+  }
+
+  /// The request with [#UNKNOWN] for all images that the project makes.
+  DeployStackRequest.Builder unpublished() {
+    builds.forEach(build -> pins.put(build.tags().getFirst(), digest(UNKNOWN)));
+    shipments.forEach(shipment -> pins.put(shipment.tag(), digest(UNKNOWN)));
+    return pinned();
+  }
+
+  /// The request that [#published] would give, as far as that is known without building.
+  DeployStackRequest.Builder asTheyWouldBe() throws IOException {
+    for (var build : builds) {
+      var current = isForced() ? null : publisher.current(build);
+      pins.put(build.tags().getFirst(), current == null ? digest(UNKNOWN) : current);
+    }
+    for (var shipment : shipments) {
+      pins.put(shipment.tag(), digest(publisher.digest(shipment)));
+    }
+    return pinned();
+  }
+
+  /// Builds and pushes what the cluster lacks, and returns the request.
+  DeployStackRequest.Builder published() throws IOException {
+    // First, because a shipment that is too large is refused quickly.
+    for (var shipment : shipments) {
+      pins.put(shipment.tag(), publisher.ship(shipment));
+    }
+    var built = publisher.buildAll(builds, isForced());
+    for (var i = 0; i < builds.size(); i++) {
+      pins.put(builds.get(i).tags().getFirst(), built.get(i));
+    }
+    return pinned();
+  }
+
+  private boolean isForced() {
+    return arguments.is("build");
+  }
+
+  private static StoredImage digest(String digest) {
+    return StoredImage.newBuilder().setDigest(digest).build();
+  }
+
+  private DeployStackRequest.Builder pinned() {
+    var pinned = request.toBuilder();
+    for (var service : pinned.getContentBuilder().getServicesBuilderList()) {
+      var task = service.getSpecBuilder().getTaskTemplateBuilder();
+      var container = task.getContainerSpecBuilder();
+      var own = pins.get(container.getImage());
+      if (own != null
+          && own.getPlatformsCount() > 0
+          && task.getPlacement().getPlatformsCount() == 0) {
+        task.getPlacementBuilder().addAllPlatforms(own.getPlatformsList());
+      }
+      container.setImage(pinned(container.getImage()));
+      for (var mount : container.getMountsBuilderList()) {
+        if (mount.getType() == MountType.MOUNT_TYPE_IMAGE) {
+          mount.setSource(pinned(mount.getSource()));
+        } else if (!mount.getVolumeOptions().getSeedImage().isEmpty()) {
+          mount
+              .getVolumeOptionsBuilder()
+              .setSeedImage(pinned(mount.getVolumeOptions().getSeedImage()));
+        }
+      }
+    }
+    logins.forEach(
+        (host, login) -> {
+          if (!login.isEmpty()) {
+            pinned.putRegistryAuths(host, LoginStore.auth(login));
+          }
+        });
+    return pinned;
+  }
+
+  private String pinned(String name) {
+    var image = pins.get(name);
+    return image == null || image.getDigest().isEmpty()
+        ? name
+        : ImageName.parse(name).withDigest(image.getDigest()).familiar();
+  }
+}

@@ -1,0 +1,87 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.command.service.ServiceListing;
+import dev.skein.cli.command.task.TaskListing;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackSummary;
+import java.io.IOException;
+import java.util.ArrayList;
+
+/// `skein stack ls`, `services` and `ps`
+final class StackListings {
+  private StackListings() {}
+
+  static Leaf stacks() {
+    return Leaf.of("[OPTIONS]", "List the stacks, whichever client has deployed them.")
+        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
+        .examples("skein stack ls")
+        .readOnly()
+        .calls(StackListings::listStacks);
+  }
+
+  private static int listStacks(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var list =
+        Stacks.call(() -> new TypedClient(client).get(Stacks.PATH, StackList.getDefaultInstance()));
+    var listing =
+        new Listing<StackSummary>(
+                "{{.Name}}\t{{.Services}}\t{{.Revision}}\t{{.State}}\t{{.Updated}}", "Name")
+            .field("Name", StackSummary::getName)
+            .field("Services", stack -> Integer.toString(stack.getServices()))
+            .field(
+                "Revision",
+                stack -> stack.getRevision() == 0 ? "" : Long.toString(stack.getRevision()))
+            .field("State", stack -> StackRevisions.state(stack.getState()))
+            .field(
+                "Updated",
+                stack ->
+                    stack.hasUpdatedAt()
+                        ? Human.ago(Times.instant(stack.getUpdatedAt()), context.now())
+                        : "");
+    return Filters.print(context, arguments, listing.addAll(list.getStacksList()).sortBy("Name"));
+  }
+
+  static Leaf services() {
+    return Leaf.of("[OPTIONS] [STACK]", "List the services of a stack.")
+        .flags(Filters.FILTER, Filters.FORMAT, Filters.QUIET)
+        .naming(Stacks.NAMING)
+        .examples("skein stack services shop")
+        .readOnly()
+        .calls(
+            (context, arguments, client) -> {
+              var stack = Stacks.name(context, arguments);
+              var _ = Stacks.requireServices(client, stack);
+              var filters = Filters.of(arguments);
+              filters.computeIfAbsent("label", _ -> new ArrayList<>()).add(Stacks.label(stack));
+              return ServiceListing.print(context, arguments, client, filters);
+            });
+  }
+
+  static Leaf tasks() {
+    return Leaf.of("[OPTIONS] [STACK]", "List the tasks of a stack.")
+        .flags(TaskListing.FLAGS)
+        .naming(Stacks.NAMING)
+        .examples("skein stack ps --filter desired-state=running shop")
+        .readOnly()
+        .calls(
+            (context, arguments, client) -> {
+              var stack = Stacks.name(context, arguments);
+              var _ = Stacks.requireServices(client, stack);
+              var listing = new TaskListing(context, client, arguments);
+              listing.require("label", Stacks.label(stack));
+              listing.print();
+              return ExitCode.SUCCESS;
+            });
+  }
+}

@@ -1,0 +1,40 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.service.ServiceLogs;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Flag;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// `skein stack logs`
+final class StackLogs {
+  private StackLogs() {}
+
+  static Leaf leaf() {
+    return Leaf.of("[OPTIONS] [STACK] [SERVICE...]", "Show what the tasks of a stack have printed.")
+        .flags(Flag.list("service", 's', "name", "Only this service; can be repeated"))
+        .flags(ServiceLogs.FLAGS)
+        .naming(Stacks.NAMING)
+        .examples("skein stack logs --follow --tail 10", "skein stack logs shop web db")
+        .calls(StackLogs::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var stack = Stacks.name(context, arguments);
+    var ids = Stacks.requireServices(client, stack);
+    var chosen = new ArrayList<>(arguments.texts("service"));
+    arguments.positional().stream().skip(1).forEach(chosen::add);
+    var names = new TreeSet<>(chosen.isEmpty() ? ids.keySet() : Set.of());
+    for (var given : chosen) {
+      names.add(Stacks.service(stack, given, ids.keySet()));
+    }
+    return ServiceLogs.print(
+        context, arguments, names.stream().map(name -> "/services/" + ids.get(name)).toList());
+  }
+}

@@ -1,0 +1,92 @@
+package dev.skein.cli.command.stack;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.RevisionSummary;
+import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.StackHistory;
+import java.io.IOException;
+import java.util.Objects;
+
+/// `skein stack history` and `skein stack rollback`
+final class StackRevisions {
+  private StackRevisions() {}
+
+  static Leaf history() {
+    return Leaf.of("[OPTIONS] [STACK]", "List the revisions of a stack, the oldest first.")
+        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only numbers"))
+        .naming(Stacks.NAMING)
+        .examples("skein stack history shop")
+        .calls(StackRevisions::list);
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var target = Stacks.query(Stacks.name(context, arguments), "history").toString();
+    var history =
+        Stacks.call(() -> new TypedClient(client).get(target, StackHistory.getDefaultInstance()));
+    var listing =
+        new Listing<RevisionSummary>(
+                "{{.Revision}}\t{{.Created}}\t{{.User}}\t{{.State}}\t{{.Message}}", "Revision")
+            .field("Revision", RevisionSummary::getRevision)
+            .field("Created", each -> Human.ago(Times.instant(each.getCreatedAt()), context.now()))
+            .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
+            .field("User", RevisionSummary::getUser)
+            .field("State", each -> state(each.getState()))
+            .field("Restores", RevisionSummary::getRestores)
+            .field("Message", RevisionSummary::getMessage);
+    return Filters.print(context, arguments, listing.addAll(history.getRevisionsList()));
+  }
+
+  /// Empty for a stack that only Docker's client has deployed.
+  static String state(DeploymentState state) {
+    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED
+        ? ""
+        : LetterCase.lower(state.name().replace("DEPLOYMENT_STATE_", ""));
+  }
+
+  static Leaf rollback() {
+    return Leaf.of(
+            "[OPTIONS] [STACK]",
+            "Take a stack back to an earlier revision, with its configs and secrets. The data in"
+                + " volumes stays as it is.")
+        .flags(
+            Flag.of("to", "revision", "The revision to go back to", Flag::readPositive)
+                .byDefault("the last good one"))
+        .flags(DeploymentProgress.FLAGS)
+        .naming(Stacks.NAMING)
+        .examples("skein stack rollback shop", "skein stack rollback --dry-run --to 3 shop")
+        .calls(StackRevisions::rollBack);
+  }
+
+  private static int rollBack(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var stack = Stacks.name(context, arguments);
+    var request =
+        RollbackStackRequest.newBuilder()
+            .setName(stack)
+            .setRevision(Objects.requireNonNullElse(arguments.get("to", Long.class), 0L))
+            .setDryRun(arguments.is("dry-run"))
+            .build();
+    var target = Stacks.query(stack, "rollback").toString();
+    var answer =
+        Stacks.call(
+            () ->
+                new TypedClient(client)
+                    .post(target, request, DeployStackResponse.getDefaultInstance()));
+    return request.getDryRun()
+        ? Changes.preview(context, arguments, stack, answer)
+        : DeploymentProgress.follow(context, arguments, stack, answer);
+  }
+}

@@ -2,6 +2,7 @@ package dev.skein.manager.fact;
 
 import dev.skein.model.Defaults;
 import dev.skein.model.LetterCase;
+import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
@@ -13,6 +14,7 @@ import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ResourceRequirements;
+import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
@@ -22,6 +24,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /// Decides which changes of a service's spec need new tasks: changes that a task can notice,
 /// however the spec is written, and changes of the resources it holds on its node.
@@ -34,14 +37,23 @@ import java.util.function.Function;
 /// | placement | only if a task may not stay on its node, as in Docker |
 /// | restart policy | no: the managers apply the new one at once |
 /// | a default written out, the order of variables, mounts, ulimits or hosts | no |
+/// | the order of ports | only if the task or its health check uses the first |
+/// | the spelling of a path, or whether a bind's source is created | no |
 /// | the service's labels, replicas, update and rollback configuration | no |
 public final class TaskContent {
+  private static final Pattern TRAILING_SLASHES = Pattern.compile("(?<=[^/])/+$");
+
+  private static final Comparator<PortConfig> PORT_ORDER =
+      Comparator.comparingInt(PortConfig::getPublishedPort)
+          .thenComparingInt(PortConfig::getTargetPort)
+          .thenComparing(PortConfig::getProtocol)
+          .thenComparing(PortConfig::getPublishMode);
+
   private TaskContent() {}
 
   /// Whether tasks of both revisions are the same, apart from their placement.
   public static boolean isSame(SpecRevision a, SpecRevision b) {
-    return content(a.getTask()).equals(content(b.getTask()))
-        && content(a.getEndpoint()).equals(content(b.getEndpoint()));
+    return content(a.getTask()).equals(content(b.getTask())) && endpoint(a).equals(endpoint(b));
   }
 
   /// Whether a change of its spec gives a service a new revision.
@@ -87,16 +99,18 @@ public final class TaskContent {
             .clearEnv()
             .addAllEnv(environment(spec.getEnvList()))
             .clearMounts()
-            .addAllMounts(sorted(spec.getMountsList(), MountSpec::getTarget))
+            .addAllMounts(
+                sorted(
+                    spec.getMountsList().stream().map(TaskContent::content).toList(),
+                    MountSpec::getTarget))
             .clearUlimits()
             .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
             .clearHosts()
             .addAllHosts(sorted(spec.getHostsList(), line -> line))
             .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
     // Docker's client lists them in no fixed order.
-    content
-        .clearSecrets()
-        .addAllSecrets(sorted(spec.getSecretsList(), each -> each.getFile().getName()));
+    var secrets = spec.getSecretsList().stream().map(TaskContent::content).toList();
+    content.clearSecrets().addAllSecrets(sorted(secrets, each -> each.getFile().getName()));
     content
         .clearConfigs()
         .addAllConfigs(sorted(spec.getConfigsList(), each -> each.getFile().getName()));
@@ -105,6 +119,34 @@ public final class TaskContent {
     } else if (spec.getHealthcheck().getSerializedSize() == 0) {
       content.clearHealthcheck();
     }
+    return content.build();
+  }
+
+  /// Compose files and Docker's stack files write the same mount in different ways.
+  private static MountSpec content(MountSpec mount) {
+    var content =
+        mount.toBuilder().setTarget(path(mount.getTarget())).setSource(path(mount.getSource()));
+    var bind = mount.getBindOptions().toBuilder().clearCreateMountpoint().build();
+    if (mount.getVolumeOptions().getSerializedSize() == 0) {
+      content.clearVolumeOptions();
+    }
+    if (mount.getTmpfsOptions().getSerializedSize() == 0) {
+      content.clearTmpfsOptions();
+    }
+    return (bind.getSerializedSize() == 0
+            ? content.clearBindOptions()
+            : content.setBindOptions(bind))
+        .build();
+  }
+
+  private static String path(String written) {
+    return TRAILING_SLASHES.matcher(written).replaceAll("");
+  }
+
+  private static SecretReference content(SecretReference secret) {
+    var content = secret.toBuilder();
+    var name = secret.getFile().getName();
+    content.getFileBuilder().setName(name.startsWith("/") ? name : "/run/secrets/" + name);
     return content.build();
   }
 
@@ -120,7 +162,10 @@ public final class TaskContent {
             .addAllCommand(spec.getCommandList())
             .addAllCommand(spec.getArgsList())
             .clearArgs()
-            .setStopSignal(signal(Defaults.stopSignal(spec)));
+            .setStopSignal(signal(Defaults.stopSignal(spec)))
+            // A process has its files below a directory of its own, as their targets are written.
+            .clearSecrets()
+            .addAllSecrets(sorted(spec.getSecretsList(), each -> each.getFile().getName()));
     return Defaults.hasHealthcheck(spec) ? content.build() : content.clearHealthcheck().build();
   }
 
@@ -154,9 +199,23 @@ public final class TaskContent {
         .build();
   }
 
-  private static EndpointSpec content(EndpointSpec endpoint) {
-    var ports = endpoint.getPortsList().stream().map(TaskContent::content).toList();
+  /// Each version of Docker's client sorts the ports in its own way.
+  private static EndpointSpec endpoint(SpecRevision revision) {
+    var endpoint = revision.getEndpoint();
+    var ports =
+        new ArrayList<>(endpoint.getPortsList().stream().map(TaskContent::content).toList());
+    if (!usesFirstPort(revision.getTask())) {
+      ports.sort(PORT_ORDER);
+    }
     return Defaults.endpoint(endpoint).toBuilder().clearPorts().addAllPorts(ports).build();
+  }
+
+  /// For the variable `PORT`, or for a probe that names no port.
+  private static boolean usesFirstPort(TaskSpec task) {
+    var test = task.getContainerSpec().getHealthcheck().getTestList();
+    return !RuntimeKind.of(task).hasImage()
+        || Networks.joins(task, Networks.HOST)
+        || (!test.isEmpty() && List.of("HTTP", "TCP").contains(test.getFirst()));
   }
 
   private static PortConfig content(PortConfig port) {

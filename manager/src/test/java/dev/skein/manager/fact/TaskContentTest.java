@@ -88,4 +88,50 @@ class TaskContentTest {
     TextFormat.merge("task_template { " + other + " }", after);
     assertThat(TaskContent.isNewRevision(before.build(), after.build())).isEqualTo(isNew);
   }
+
+  /// Two ways to write a container, as a Compose file and Docker's client do.
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          mounts { source: "/a/" target: "/b/" }              | mounts { source: "/a" target: "/b" }                  | false
+          mounts { source: "/" target: "/b" }                 | mounts { target: "/b" }                               | true
+          mounts { bind_options { create_mountpoint: true } } | mounts { }                                            | false
+          mounts { bind_options { non_recursive: true } }     | mounts { }                                            | true
+          mounts { volume_options { } tmpfs_options { } }     | mounts { }                                            | false
+          secrets { file { name: "key" } }                    | secrets { file { name: "/run/secrets/key" } }         | false
+          secrets { file { name: "key" } }                    | secrets { file { name: "/key" } }                     | true
+          """)
+  void theSpellingOfMountsAndSecretsMakesNone(String one, String other, boolean isNew)
+      throws TextFormat.ParseException {
+    var form = "task_template { container_spec { %s } }";
+    assertThat(TaskContent.isNewRevision(parse(form.formatted(one)), parse(form.formatted(other))))
+        .isEqualTo(isNew);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          container_spec { image: "a" }                          | false
+          runtime: "process"                                     | true
+          networks { target: "host" }                            | true
+          container_spec { healthcheck { test: ["HTTP", "/"] } } | true
+          """)
+  void theOrderOfPortsCountsOnlyWhereTheFirstIsUsed(String task, boolean isNew)
+      throws TextFormat.ParseException {
+    var form =
+        "task_template { %s } endpoint_spec { ports { target_port: %d } ports { target_port: %d }"
+            + " }";
+    assertThat(
+            TaskContent.isNewRevision(
+                parse(form.formatted(task, 80, 443)), parse(form.formatted(task, 443, 80))))
+        .isEqualTo(isNew);
+  }
+
+  private static ServiceSpec parse(String text) throws TextFormat.ParseException {
+    return TextFormat.parse(text, ServiceSpec.class);
+  }
 }

@@ -98,7 +98,10 @@ public record PublishedPort(
     return all;
   }
 
-  private static int[] range(String text, String which) {
+  /// The first and the last port of `PORT[-PORT]`.
+  ///
+  /// @param which `published` or `target`
+  public static int[] range(String text, String which) {
     int dash = text.indexOf('-');
     int from = port(dash < 0 ? text : text.substring(0, dash), which);
     int to = dash < 0 ? from : port(text.substring(dash + 1), which);

@@ -11,12 +11,19 @@ public final class TemplateRuntime {
   /// Checks the image too, because Docker's client and answers in Docker's format omit the runtime.
   /// A runtime that only a newer daemon knows counts as the default.
   public static RuntimeKind of(JsonObject taskTemplate) {
-    String image = Json.text(taskTemplate, "ContainerSpec.Image");
+    RuntimeKind kind = ofImage(Json.text(taskTemplate, "ContainerSpec.Image"));
+    return kind.hasImage()
+        ? RuntimeKind.named(Json.text(taskTemplate, "Runtime")).orElse(RuntimeKind.DEFAULT)
+        : kind;
+  }
+
+  /// The runtime that an image's name stands for.
+  public static RuntimeKind ofImage(String image) {
     for (RuntimeKind kind : RuntimeKind.values()) {
       if (!kind.hasImage() && kind.placeholderImage().equals(image)) {
         return kind;
       }
     }
-    return RuntimeKind.named(Json.text(taskTemplate, "Runtime")).orElse(RuntimeKind.DEFAULT);
+    return RuntimeKind.DEFAULT;
   }
 }

@@ -34,8 +34,8 @@ import java.util.stream.Stream;
 /// own id that takes over the name. Services refer to ids, so a rollback gets the former data.
 final class ConfigAdmission implements KindRules<Config> {
   // The sizes are SwarmKit's.
-  static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, 1_000 << 10);
-  static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, 500 << 10);
+  static final ConfigAdmission CONFIGS = new ConfigAdmission(Kinds.CONFIG, SpecCheck.CONFIG_BYTES);
+  static final ConfigAdmission SECRETS = new ConfigAdmission(Kinds.SECRET, SpecCheck.SECRET_BYTES);
 
   /// Maximum size of all objects of the kind. Each manager keeps them in memory, and a list of them
   /// is one answer.

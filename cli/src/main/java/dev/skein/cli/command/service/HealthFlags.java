@@ -4,8 +4,8 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.HealthTests;
 import dev.skein.cli.framework.UsageException;
-import java.util.ArrayList;
 import java.util.List;
 
 /// The options for a service's health check, and their effect on its spec.
@@ -27,12 +27,12 @@ final class HealthFlags {
             "[port]/path",
             "A task is healthy when it answers this with a status of 200 to 399; the port is a"
                 + " target port, by default the first",
-            HealthFlags::http),
+            HealthTests::http),
         Flag.of(
             "health-tcp",
             "port",
             "A task is healthy when it takes a connection to this target port",
-            HealthFlags::tcp),
+            HealthTests::tcp),
         Flag.duration("health-interval", "Time between two probes").byDefault("30s"),
         Flag.duration("health-timeout", "How long a probe may take").byDefault("30s"),
         Flag.uint("health-retries", "Consecutive failures that make a task unhealthy")
@@ -42,22 +42,6 @@ final class HealthFlags {
         Flag.duration("health-start-interval", "Time between two probes in the start period")
             .byDefault("5s"),
         Flag.bool("no-healthcheck", "Disable health checks, also the image's own"));
-  }
-
-  private static List<String> http(String text) {
-    int slash = text.indexOf('/');
-    if (slash < 0) {
-      throw new IllegalArgumentException("want [PORT]/PATH, such as /health or 8080/health");
-    }
-    List<String> test = new ArrayList<>(List.of("HTTP", text.substring(slash)));
-    if (slash > 0) {
-      test.add(Long.toString(Flag.readUnsigned(text.substring(0, slash))));
-    }
-    return test;
-  }
-
-  private static List<String> tcp(String text) {
-    return List.of("TCP", Long.toString(Flag.readUnsigned(text)));
   }
 
   /// Applies the given options. A new test replaces the old one and keeps its times.

@@ -6,21 +6,34 @@ import dev.skein.cli.image.Build;
 import dev.skein.cli.image.Shipment;
 import dev.skein.proto.v1.StackContent;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /// A project as a stack.
 ///
 /// @param content names a built image by its [Build]'s first tag, and shipped files by their
 ///     [Shipment]'s tag
 public record Conversion(StackContent content, List<Build> builds, List<Shipment> shipments) {
+  /// Stands between a service's name and the number of a step of its `pre_start`.
+  static final String HOOK = "-pre-";
+
   /// Converts a project that was read without errors. The result is incomplete if `problems` then
   /// has errors.
   public static Conversion of(Project project, String stack, Problems problems) {
-    problems.error(project.root().place(), "", "stacks can't be converted yet");
-    return new Conversion(StackContent.getDefaultInstance(), List.of(), List.of());
+    return new Converter(project, stack, problems).convert();
   }
 
   /// The name in the cluster of a service of the file. Such names have no dots.
   public static String serviceName(String stack, String service) {
     return stack + "_" + service.replace('.', '-');
+  }
+
+  /// The names in the cluster of a service of the file and of the jobs of its `pre_start`; none if
+  /// the stack has no such service.
+  public List<String> withHooks(String stack, String service) {
+    var own = Pattern.quote(serviceName(stack, service)) + "(" + HOOK + "[0-9]+)?";
+    return content.getServicesList().stream()
+        .map(each -> each.getSpec().getName())
+        .filter(name -> name.matches(own))
+        .toList();
   }
 }

@@ -1,0 +1,182 @@
+package dev.skein.cli.compose.convert;
+
+import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Project;
+import dev.skein.manager.admission.SpecCheck;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.DependencyCondition;
+import dev.skein.proto.v1.GlobalJob;
+import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.ReplicatedJob;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.ServiceMode;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StackContent;
+import dev.skein.proto.v1.StackService;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// Assembles the services of a stack from the parts that map their keys.
+final class Converter {
+  private final Namespace namespace;
+  private final Problems problems;
+  private final Setting root;
+  private final StackImages images;
+  private final StackNetworks networks;
+  private final StackFiles secrets;
+  private final StackFiles configs;
+  private final RelativeBinds binds;
+  private final StackMounts mounts;
+  private final ServiceLinks links;
+
+  Converter(Project project, String stack, Problems problems) {
+    this.problems = problems;
+    namespace = new Namespace(stack, project);
+    root = Setting.root(project.root(), problems);
+    images = new StackImages(namespace, root);
+    networks = new StackNetworks(namespace, root.get("networks"));
+    secrets = new StackFiles(namespace, root.get("secrets"), SpecCheck.SECRET_BYTES);
+    configs = new StackFiles(namespace, root.get("configs"), SpecCheck.CONFIG_BYTES);
+    binds = new RelativeBinds(namespace, root);
+    mounts = new StackMounts(namespace, root, binds);
+    links = new ServiceLinks(stack, root.get("services"));
+  }
+
+  Conversion convert() {
+    UnmappedKeys.report(root);
+    var specs = new LinkedHashMap<String, ServiceSpec.Builder>();
+    var faulty = new HashSet<String>();
+    for (var service : root.get("services").entries()) {
+      var errors = problems.errors().size();
+      specs.put(service.name(), spec(service));
+      if (problems.errors().size() > errors) {
+        faulty.add(service.name());
+      }
+    }
+    links.addAliases(specs);
+    var content = StackContent.newBuilder();
+    var names = new HashSet<String>();
+    specs.forEach(
+        (key, spec) -> {
+          var service = root.get("services").get(key);
+          for (var each : withHooks(service, spec.build())) {
+            if (!names.add(each.getSpec().getName())) {
+              service.error(
+                  "two services would be named " + each.getSpec().getName() + ": rename one");
+            }
+            // The managers' rules find only the first mistake, which may have been reported.
+            if (!faulty.contains(key) && !service.has("provider")) {
+              SpecCheck.problem(each.getSpec()).ifPresent(service::error);
+            }
+            content.addServices(each);
+          }
+        });
+    binds.report();
+    mounts.warnOfSharedVolumes(
+        content.getServicesList().stream().map(StackService::getSpec).toList());
+    content
+        .addAllNetworks(networks.specs())
+        .addAllSecrets(secrets.specs())
+        .addAllConfigs(configs.specs());
+    return new Conversion(content.build(), images.builds(), binds.shipments());
+  }
+
+  private ServiceSpec.Builder spec(Setting service) {
+    var runtime = SkeinKeys.runtime(service);
+    var image = images.written(service);
+    if (image.isEmpty() && !runtime.hasImage()) {
+      image = runtime.placeholderImage();
+    }
+    var spec =
+        ServiceSpec.newBuilder()
+            .setName(Conversion.serviceName(namespace.stack(), service.name()))
+            .putAllLabels(namespace.labels(service.get("deploy").get("labels").pairs()))
+            .putLabels(Namespace.IMAGE_LABEL, image);
+    var container =
+        ContainerKeys.map(service, namespace.project().directory())
+            .setImage(images.resolve(image))
+            .putAllLabels(namespace.labels(service.get("labels").pairs()));
+    for (var secret : secrets.references(service)) {
+      container.addSecretsBuilder().setSecretName(secret.name()).setFile(secret.file());
+    }
+    for (var config : configs.references(service)) {
+      container.addConfigsBuilder().setConfigName(config.name()).setFile(config.file());
+    }
+    if (!runtime.hasImage()) {
+      // A process has no image whose variable a bare name could unset.
+      var variables = container.getEnvList().stream().filter(each -> each.contains("=")).toList();
+      container.clearEnv().addAllEnv(variables);
+      spec.getTaskTemplateBuilder().setRuntime(runtime.id());
+    }
+    spec.getTaskTemplateBuilder().setContainerSpec(container);
+    var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
+    DeployKeys.map(service, job, spec);
+    networks.map(service, spec);
+    mounts.map(service, spec);
+    SkeinKeys.map(service, spec);
+    return spec;
+  }
+
+  /// A job for each step of `pre_start`, and then the service. Each waits for the one before.
+  private List<StackService> withHooks(Setting service, ServiceSpec spec) {
+    var all = new ArrayList<StackService>();
+    var dependencies = links.dependencies(service);
+    var before = new ArrayList<>(dependencies);
+    for (var hook : service.get("pre_start").items()) {
+      var job = hook(hook, spec, spec.getName() + Conversion.HOOK + (all.size() + 1));
+      all.add(StackService.newBuilder().setSpec(job).addAllDependsOn(before).build());
+      before = new ArrayList<>(dependencies);
+      before.add(
+          Dependency.newBuilder()
+              .setService(job.getName())
+              .setCondition(DependencyCondition.DEPENDENCY_CONDITION_COMPLETED)
+              .build());
+    }
+    all.add(StackService.newBuilder().setSpec(spec).addAllDependsOn(before).build());
+    return all;
+  }
+
+  /// A step has the service's files, variables and networks, but none of its names, labels or
+  /// ports.
+  private ServiceSpec hook(Setting hook, ServiceSpec service, String name) {
+    var task = service.getTaskTemplate().toBuilder().clearRestartPolicy();
+    task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    task.getNetworksBuilderList().forEach(NetworkAttachmentConfig.Builder::clearAliases);
+    var container = task.getContainerSpecBuilder();
+    var written = hook.get("image").textOr(service.getLabelsOrDefault(Namespace.IMAGE_LABEL, ""));
+    var image = images.resolve(written);
+    container
+        .setUser(
+            hook.get("user").textOr(image.equals(container.getImage()) ? container.getUser() : ""))
+        .setImage(image)
+        .setDir(hook.get("working_dir").textOr(container.getDir()))
+        .setPrivileged(hook.get("privileged").isTrue())
+        .clearCommand()
+        .clearArgs()
+        .addAllArgs(hook.get("command").texts())
+        .addAllEnv(ContainerKeys.environment(hook.get("environment")))
+        .clearHostname()
+        .clearLabels()
+        .putAllLabels(namespace.labels(Map.of()))
+        .setHealthcheck(Healthcheck.newBuilder().addTest("NONE"));
+    var mode = ServiceMode.newBuilder();
+    if (hook.get("per_replica").isTrue()) {
+      // Replicas may come to any node that the constraints allow.
+      mode.setGlobalJob(GlobalJob.getDefaultInstance());
+      task.getPlacementBuilder().clearMaxReplicas();
+    } else {
+      mode.setReplicatedJob(ReplicatedJob.getDefaultInstance());
+    }
+    return ServiceSpec.newBuilder()
+        .setName(name)
+        .putAllLabels(namespace.labels(Map.of(Namespace.IMAGE_LABEL, written)))
+        .setTaskTemplate(task)
+        .setMode(mode)
+        .putAllShippedFrom(service.getShippedFromMap())
+        .build();
+  }
+}

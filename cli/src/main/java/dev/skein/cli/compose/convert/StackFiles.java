@@ -1,0 +1,131 @@
+package dev.skein.cli.compose.convert;
+
+import com.google.protobuf.ByteString;
+import dev.skein.cli.framework.Failures;
+import dev.skein.model.TextFile;
+import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.FileTarget;
+import dev.skein.proto.v1.Templating;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/// Maps the secrets or the configs of a project. Only those that services use go to the cluster, so
+/// the secrets of builds stay on the client.
+final class StackFiles {
+  private final Namespace namespace;
+  private final Setting declared;
+  private final int bytesLimit;
+  private final Map<String, ConfigSpec> used = new TreeMap<>();
+
+  /// A file of a task.
+  record Reference(String name, FileTarget file) {}
+
+  /// @param declared the top-level `secrets` or `configs`
+  /// @param bytesLimit the least size that managers refuse
+  StackFiles(Namespace namespace, Setting declared, int bytesLimit) {
+    this.namespace = namespace;
+    this.declared = declared;
+    this.bytesLimit = bytesLimit;
+  }
+
+  Collection<ConfigSpec> specs() {
+    return used.values();
+  }
+
+  /// A service's files, in the order of their names.
+  List<Reference> references(Setting service) {
+    var references = new ArrayList<Reference>();
+    for (var given : service.get(declared.name()).items()) {
+      var source = given.get("source").text();
+
+      var object = declared.get(source);
+      var name = namespace.name(object);
+      if (object.isSet() && !Namespace.isExternal(object)) {
+        used.computeIfAbsent(name, _ -> spec(object, name));
+      }
+      // The short form has the full path in a project, and only the name from Docker's client.
+      var target = given.get("target").textOr(source);
+      var isUsual = declared.name().equals("secrets") && target.equals("/run/secrets/" + source);
+      var file =
+          FileTarget.newBuilder()
+              .setName(isUsual ? source : target)
+              .setUid(owner(given.get("uid")))
+              .setGid(owner(given.get("gid")))
+              .setMode(given.get("mode").mode().orElse(0444));
+      references.add(new Reference(name, file.build()));
+    }
+    references.sort(Comparator.comparing(Reference::name));
+    return references;
+  }
+
+  private static String owner(Setting id) {
+    if (!id.text().matches("[0-9]{0,9}")) {
+      id.error("must be a number of up to 9 digits");
+    }
+    return id.textOr("0");
+  }
+
+  private ConfigSpec spec(Setting object, String name) {
+    var spec = ConfigSpec.newBuilder().setName(name);
+    spec.putAllLabels(namespace.labels(object.get("labels").pairs()));
+    object
+        .get("template_driver")
+        .read(text -> Templating.newBuilder().setName(text))
+        .ifPresent(spec::setTemplating);
+    var source =
+        Stream.of("file", "environment", "content")
+            .map(object::get)
+            .filter(Setting::isSet)
+            .findFirst();
+    if (source.isPresent()) {
+      source.get().read(text -> data(source.get().name(), text)).ifPresent(spec::setData);
+    } else if (!object.has("driver")) {
+      object.error("has no data: give it a file, or write `external: true`");
+    }
+    return spec.build();
+  }
+
+  private ByteString data(String key, String text) {
+    var data =
+        switch (key) {
+          case "file" -> content(namespace.project().directory().resolve(text));
+          case "environment" -> ByteString.copyFromUtf8(variable(namespace, text));
+          default -> ByteString.copyFromUtf8(text);
+        };
+    var what = key.equals("content") ? "it" : text;
+    Setting.require(
+        !data.isEmpty(),
+        "%s is empty, and a cluster keeps no empty %s: give it at least a line break"
+            .formatted(what, declared.name()));
+    Setting.require(
+        data.size() < bytesLimit,
+        "%s must be smaller than %d KiB: put it into the image, or mount it with a relative bind"
+            .formatted(what, bytesLimit >> 10));
+    return data;
+  }
+
+  private ByteString content(Path file) {
+    try {
+      return ByteString.copyFrom(TextFile.firstBytes(file, bytesLimit));
+    } catch (IOException e) {
+      throw new IllegalArgumentException(Failures.message(e), e);
+    }
+  }
+
+  /// @throws IllegalArgumentException if it is not set
+  static String variable(Namespace namespace, String name) {
+    var value = namespace.project().variables().get(name);
+    if (value == null) {
+      throw new IllegalArgumentException(
+          "the variable " + name + " is not set: set it in the environment or in .env");
+    }
+    return value;
+  }
+}

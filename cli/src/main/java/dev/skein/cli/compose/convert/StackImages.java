@@ -1,0 +1,194 @@
+package dev.skein.cli.compose.convert;
+
+import dev.skein.cli.image.Build;
+import dev.skein.cli.value.Quantity;
+import dev.skein.model.ImageName;
+import dev.skein.model.LetterCase;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// Maps `image`, `build` and `pull_policy`.
+final class StackImages {
+  /// Begins an additional context that is the image of another service.
+  private static final String SERVICE = "service:";
+
+  private final Namespace namespace;
+  private final Setting root;
+  private final List<Build> builds = new ArrayList<>();
+
+  /// The builds by each of their tags.
+  private final Map<ImageName, Build> byTag = new HashMap<>();
+
+  StackImages(Namespace namespace, Setting root) {
+    this.namespace = namespace;
+    this.root = root;
+    for (var service : root.get("services").entries()) {
+      var policy = service.get("pull_policy");
+      var pulled = policy.text().equals("always") && service.get("image").isSet();
+      if (service.get("build").isSet() && !pulled) {
+        add(service);
+      } else if (!policy.text().matches("|always|build")) {
+        policy.warn("has no effect: each deployment looks up the image's tag; see --resolve-image");
+      }
+    }
+  }
+
+  List<Build> builds() {
+    return List.copyOf(builds);
+  }
+
+  /// A service's image as it is written, or Compose's name for what it builds.
+  String written(Setting service) {
+    var usual = LetterCase.lower(namespace.project().name() + "-" + service.name());
+    var name = ImageName.isValid(usual) ? usual : Namespace.slug(usual, "image");
+    return service.get("image").textOr(service.get("build").isSet() ? name + ":latest" : "");
+  }
+
+  /// The first tag of the build that makes an image; the same name if no build does.
+  String resolve(String image) {
+    var build = ImageName.isValid(image) ? byTag.get(ImageName.parse(image)) : null;
+    return build == null ? image : build.tags().getFirst();
+  }
+
+  private void add(Setting service) {
+    var given = service.get("build");
+    var tags = new LinkedHashSet<>(List.of(written(service)));
+    tags.addAll(given.get("tags").texts());
+    for (var tag : tags) {
+      if (!ImageName.isValid(tag) || tag.contains("@")) {
+        given.error(
+            "a built image can't have the name '" + tag + "': use NAME[:TAG] in lower case");
+        return;
+      }
+    }
+    var first = byTag.get(ImageName.parse(tags.getFirst()));
+    var build = build(service, first == null ? List.copyOf(tags) : first.tags());
+    if (build.equals(first)) {
+      return;
+    }
+    for (var tag : tags) {
+      var other = byTag.putIfAbsent(ImageName.parse(tag), build);
+      if (other != null && !other.equals(build)) {
+        given.error(
+            "another service builds %s differently: give this one its own image, or leave its build out"
+                .formatted(tag));
+      }
+    }
+    builds.add(build);
+  }
+
+  private Build build(Setting service, List<String> tags) {
+    var given = service.get("build");
+    var context = given.get("context").textOr(namespace.project().directory().toString());
+    var inline = given.get("dockerfile_inline").text();
+    var dockerfile = inline.isEmpty() ? given.get("dockerfile").textOr("Dockerfile") : "";
+    if (context.startsWith("/")) {
+      if (!Files.isDirectory(Path.of(context))) {
+        given.get("context").error(context + " is no directory");
+      } else if (inline.isEmpty()) {
+        dockerfile = dockerfile(given, Path.of(context), dockerfile);
+      }
+    }
+    var args = new TreeMap<String, String>();
+    given.get("args").entries().stream()
+        .filter(Setting::isSet)
+        .forEach(arg -> args.put(arg.name(), arg.text()));
+    var contexts = given.get("additional_contexts").pairs();
+    contexts.replaceAll(
+        (_, source) ->
+            source.startsWith(SERVICE)
+                ? "docker-image://"
+                    + written(root.get("services").get(source.substring(SERVICE.length())))
+                : source);
+    var platform = service.get("platform").text();
+    var always =
+        service.get("pull_policy").text().equals("build")
+            || given.get("no_cache").isTrue()
+            || given.get("pull").isTrue();
+    return new Build(
+        tags,
+        context,
+        dockerfile,
+        inline,
+        args,
+        contexts,
+        platform.isEmpty() ? given.get("platforms").texts() : List.of(platform),
+        secrets(given.get("secrets")),
+        options(given),
+        always);
+  }
+
+  /// Like the builders, takes another usual name if there is no `Dockerfile`.
+  private static String dockerfile(Setting build, Path context, String name) {
+    var names =
+        name.equals("Dockerfile") ? List.of(name, "dockerfile", "Containerfile") : List.of(name);
+    var found = names.stream().map(context::resolve).filter(Files::exists).findFirst();
+    if (found.isEmpty()) {
+      build.error(context.resolve(name) + " does not exist: name the file under dockerfile");
+    }
+    return found.orElse(context).normalize().toString();
+  }
+
+  private Map<String, Build.Secret> secrets(Setting list) {
+    var secrets = new TreeMap<String, Build.Secret>();
+    for (var given : list.items()) {
+      var source = given.get("source").text();
+      var id = given.get("target").textOr(source);
+      var declared = root.get("secrets").get(source);
+      if (declared.get("file").isSet()) {
+        var file = namespace.project().directory().resolve(declared.get("file").text());
+        secrets.put(id, new Build.Secret.InFile(file));
+      } else if (declared.get("environment").isSet()) {
+        declared
+            .get("environment")
+            .read(name -> StackFiles.variable(namespace, name))
+            .ifPresent(value -> secrets.put(id, new Build.Secret.Given(value)));
+      } else {
+        given.error(
+            "a build runs on the client: declare '" + source + "' with file or environment");
+      }
+    }
+    return secrets;
+  }
+
+  private static List<String> options(Setting build) {
+    var options = new ArrayList<String>();
+    for (var key : List.of("target", "network")) {
+      if (!build.get(key).text().isEmpty()) {
+        options.add("--" + key + "=" + build.get(key).text());
+      }
+    }
+    if (build.get("no_cache").isTrue()) {
+      options.add("--no-cache");
+    }
+    if (build.get("pull").isTrue()) {
+      options.add("--pull");
+    }
+    build
+        .get("shm_size")
+        .read(Quantity::bytes)
+        .ifPresent(size -> options.add("--shm-size=" + size));
+    build
+        .get("labels")
+        .pairs()
+        .forEach((key, value) -> options.add("--label=" + key + "=" + value));
+    build
+        .get("ssh")
+        .texts()
+        .forEach(key -> options.add("--ssh=" + key.replaceFirst("^([^=]*): ", "$1=")));
+    build
+        .get("extra_hosts")
+        .texts()
+        .forEach(host -> options.add("--add-host=" + host.replaceFirst("=", ":")));
+    for (var limit : ContainerKeys.ulimits(build.get("ulimits"))) {
+      options.add("--ulimit=" + limit.getName() + "=" + limit.getSoft() + ":" + limit.getHard());
+    }
+    return options;
+  }
+}

@@ -1,0 +1,262 @@
+package dev.skein.cli.compose.convert;
+
+import static dev.skein.cli.compose.convert.Setting.require;
+
+import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.value.Quantity;
+import dev.skein.model.Mounts;
+import dev.skein.proto.v1.BindOptions;
+import dev.skein.proto.v1.ImageOptions;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VolumeOptions;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/// Maps the volumes, binds and temporary file systems of services.
+final class StackMounts {
+  private static final String SOCKET = "/var/run/docker.sock";
+
+  private final Namespace namespace;
+  private final Setting root;
+  private final RelativeBinds relative;
+
+  StackMounts(Namespace namespace, Setting root, RelativeBinds relative) {
+    this.namespace = namespace;
+    this.root = root;
+    this.relative = relative;
+  }
+
+  void map(Setting service, ServiceSpec.Builder spec) {
+    // A later mount replaces an earlier one with the same target.
+    var mounts = new LinkedHashMap<String, MountSpec>();
+    for (var volume : volumes(service, new HashSet<>())) {
+      var mount = mount(volume.setting, spec);
+      add(mounts, volume.setting, mount.setReadOnly(mount.getReadOnly() || volume.readOnly));
+    }
+    for (var tmpfs : service.get("tmpfs").items()) {
+      tmpfs.read(text -> tmpfs(tmpfs, text)).ifPresent(mount -> add(mounts, tmpfs, mount));
+    }
+    if (service.get("use_api_socket").isTrue()) {
+      var socket = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_BIND);
+      mounts.putIfAbsent(SOCKET, socket.setSource(SOCKET).setTarget(SOCKET).build());
+    }
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().addAllMounts(mounts.values());
+  }
+
+  private static void add(
+      Map<String, MountSpec> mounts, Setting written, MountSpec.Builder builder) {
+    var mount = builder.build();
+    // Only managers can check what has placeholders.
+    var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap().values();
+    if (!(mount.getSource() + mount.getTarget() + options).contains("{{")) {
+      written.check(() -> Mounts.check(List.of(mount)));
+    }
+    mounts.put(mount.getTarget(), mount);
+  }
+
+  private record Volume(Setting setting, boolean readOnly) {}
+
+  /// What `volumes_from` gives a service, and then its own `volumes`.
+  private List<Volume> volumes(Setting service, Set<String> seen) {
+    var volumes = new ArrayList<Volume>();
+    if (!seen.add(service.name())) {
+      return volumes;
+    }
+    for (var from : service.get("volumes_from").items()) {
+      var parts = from.text().replaceFirst("^service:", "").split(":", -1);
+      var other = root.get("services").get(parts[0]);
+      var theirs = volumes(other, seen);
+      var hasNone = !other.has("volumes") && !other.has("volumes_from");
+      if (hasNone || theirs.stream().anyMatch(each -> isAnonymous(each.setting))) {
+        from.error(
+            "only the named volumes and binds of a service can be shared: declare a volume, and"
+                + " list it under the volumes of both");
+      }
+      var readOnly = from.text().endsWith(":ro");
+      theirs.stream()
+          .filter(each -> !each.setting.get("type").text().equals("tmpfs"))
+          .forEach(each -> volumes.add(new Volume(each.setting, readOnly || each.readOnly)));
+    }
+    service.get("volumes").items().forEach(each -> volumes.add(new Volume(each, false)));
+    return volumes;
+  }
+
+  private static boolean isAnonymous(Setting volume) {
+    return volume.get("type").text().equals("volume") && volume.get("source").text().isEmpty();
+  }
+
+  private MountSpec.Builder mount(Setting given, ServiceSpec.Builder spec) {
+    var target = given.get("target").text();
+    var mount =
+        MountSpec.newBuilder()
+            .setSource(given.get("source").text())
+            // Docker Engine takes a relative target from the root.
+            .setTarget(target.matches("/.*|\\{\\{.*|") ? target : "/" + target)
+            .setReadOnly(given.get("read_only").isTrue())
+            .setConsistency(given.get("consistency").text());
+    switch (given.get("type").text()) {
+      case "bind" -> {
+        if (given.has(Project.RELATIVE)) {
+          relative.map(given, mount, spec);
+        } else {
+          bind(given, mount.setType(MountType.MOUNT_TYPE_BIND));
+        }
+      }
+      case "tmpfs" -> {
+        mount.setType(MountType.MOUNT_TYPE_TMPFS);
+        var options = given.get("tmpfs");
+        options
+            .get("size")
+            .read(Quantity::bytes)
+            .ifPresent(size -> mount.getTmpfsOptionsBuilder().setSizeBytes(size));
+        options.get("mode").mode().ifPresent(mode -> mount.getTmpfsOptionsBuilder().setMode(mode));
+      }
+      case "image" -> {
+        mount.setType(MountType.MOUNT_TYPE_IMAGE);
+        given
+            .get("image")
+            .get("subpath")
+            .read(text -> ImageOptions.newBuilder().setSubpath(text))
+            .ifPresent(mount::setImageOptions);
+      }
+      case "volume" -> volume(given, mount.setType(MountType.MOUNT_TYPE_VOLUME));
+      // Refused as an unmapped value.
+      default -> mount.setType(MountType.MOUNT_TYPE_VOLUME).clearSource();
+    }
+    return mount;
+  }
+
+  /// Whether Compose creates the source of a bind: in the short form, and where `bind` allows it.
+  static boolean createsSource(Setting bind) {
+    return bind.has("bind") && !bind.get("bind").get("create_host_path").isFalse();
+  }
+
+  private void bind(Setting given, MountSpec.Builder mount) {
+    var directory = namespace.project().directory();
+    var inProject =
+        directory.getNameCount() > 0 && (mount.getSource() + "/").startsWith(directory + "/");
+    if (inProject) {
+      given.warn(
+          "an absolute path is a path of the node: to ship the project's files, begin it with ./");
+    }
+    var options = BindOptions.newBuilder();
+    options.setPropagation(given.get("bind").get("propagation").text());
+    // An empty directory in place of files that the service wants to read would hide the mistake.
+    options.setCreateMountpoint(createsSource(given) && !mount.getReadOnly() && !inProject);
+    var recursive = given.get("bind").get("recursive").text();
+    options
+        .setNonRecursive(recursive.equals("disabled"))
+        .setReadOnlyNonRecursive(recursive.equals("writable"))
+        .setReadOnlyForceRecursive(recursive.equals("readonly"));
+    if (options.build().getSerializedSize() > 0) {
+      mount.setBindOptions(options);
+    }
+  }
+
+  private void volume(Setting given, MountSpec.Builder mount) {
+    var own = given.get("volume");
+    var options =
+        VolumeOptions.newBuilder()
+            .setNoCopy(own.get("nocopy").isTrue())
+            .setSubpath(own.get("subpath").text())
+            .putAllLabels(own.get("labels").pairs());
+    if (mount.getSource().isEmpty()) {
+      if (options.build().getSerializedSize() > 0) {
+        mount.setVolumeOptions(options);
+      }
+      return;
+    }
+
+    var declared = root.get("volumes").get(mount.getSource());
+    if (!Namespace.isExternal(declared)) {
+      options.putAllLabels(namespace.labels(declared.get("labels").pairs()));
+      if (declared.get("driver").isSet() || declared.get("driver_opts").isSet()) {
+        options
+            .getDriverConfigBuilder()
+            .setName(declared.get("driver").text())
+            .putAllOptions(declared.get("driver_opts").pairs());
+      }
+    }
+    mount.setSource(namespace.name(declared)).setVolumeOptions(options);
+  }
+
+  /// `PATH[:OPTION,...]`
+  private static MountSpec.Builder tmpfs(Setting given, String text) {
+    var parts = text.split(":", 2);
+    var mount = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_TMPFS).setTarget(parts[0]);
+    var hasOwner = false;
+    for (var option : parts.length > 1 ? parts[1].split(",", -1) : new String[0]) {
+      var value = option.substring(option.indexOf('=') + 1);
+      switch (option.split("=", 2)[0]) {
+        case "size" -> mount.getTmpfsOptionsBuilder().setSizeBytes(Quantity.bytes(value));
+        case "mode" -> {
+          require(
+              value.matches("[0-7]{1,5}"), "invalid mode '" + value + "': use one such as 1777");
+          mount.getTmpfsOptionsBuilder().setMode(Integer.parseInt(value, 8));
+        }
+        case "exec", "noexec" ->
+            mount.getTmpfsOptionsBuilder().addOptionsBuilder().addElements(option);
+        case "ro" -> mount.setReadOnly(true);
+        case "uid", "gid" -> hasOwner |= !value.equals("0");
+        case "", "rw", "nosuid", "nodev" -> {}
+        default -> given.warn("the option " + option + " has no effect");
+      }
+    }
+    if (hasOwner) {
+      given.warn("a tmpfs belongs to root: in place of uid and gid it gets the mode 1777");
+      mount.getTmpfsOptionsBuilder().clearMode();
+    }
+    return mount;
+  }
+
+  /// Warns of the volumes through which services exchange files, unless they share a node.
+  void warnOfSharedVolumes(List<ServiceSpec> services) {
+    var users = new TreeMap<String, Set<ServiceSpec>>();
+    var written = new HashSet<String>();
+    for (var service : services) {
+      for (var mount : service.getTaskTemplate().getContainerSpec().getMountsList()) {
+        var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
+        if (mount.getType() == MountType.MOUNT_TYPE_VOLUME
+            && !mount.getSource().isEmpty()
+            && !mount.getSource().contains("{{")
+            && options.isEmpty()) {
+          users.computeIfAbsent(mount.getSource(), _ -> new HashSet<>()).add(service);
+          if (!mount.getReadOnly()) {
+            written.add(mount.getSource());
+          }
+        }
+      }
+    }
+    users.keySet().retainAll(written);
+    users.values().removeIf(all -> all.size() < 2 || haveOneNode(all));
+    if (!users.isEmpty()) {
+      root.note(
+          "services share %s, but each node has its own volumes: on several nodes, give them the same constraint, such as node.hostname==NAME"
+              .formatted(RelativeBinds.some(users.keySet())));
+    }
+  }
+
+  private static boolean haveOneNode(Set<ServiceSpec> services) {
+    var pins =
+        services.stream()
+            .map(
+                service ->
+                    service.getTaskTemplate().getPlacement().getConstraintsList().stream()
+                        .map(constraint -> constraint.replace(" ", ""))
+                        .filter(
+                            constraint ->
+                                constraint.matches("node\\.(hostname|id|labels\\..*)==.*"))
+                        .collect(Collectors.toSet()))
+            .toList();
+    return pins.getFirst().stream()
+        .anyMatch(pin -> pins.stream().allMatch(each -> each.contains(pin)));
+  }
+}

@@ -1,0 +1,167 @@
+package dev.skein.cli.compose.convert;
+
+import dev.skein.cli.value.PublishedPort;
+import dev.skein.model.Networks;
+import dev.skein.model.NumericAddress;
+import dev.skein.proto.v1.Ipam;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// Maps the networks of a project, and how services join them and publish ports.
+final class StackNetworks {
+  private static final String DEFAULT = "default";
+
+  /// The option of a bridge network that gives the address of ports without one.
+  private static final String PORT_ADDRESS = "com.docker.network.bridge.host_binding_ipv4";
+
+  private static final Comparator<PortConfig> PORT_ORDER =
+      Comparator.comparingInt(PortConfig::getPublishedPort)
+          .thenComparingInt(PortConfig::getTargetPort)
+          .thenComparing(port -> port.getProtocol().name())
+          .thenComparing(port -> port.getPublishMode().name());
+
+  private final Namespace namespace;
+  private final Setting declared;
+  private final Map<String, NetworkSpec> used = new TreeMap<>();
+
+  StackNetworks(Namespace namespace, Setting declared) {
+    this.namespace = namespace;
+    this.declared = declared;
+  }
+
+  /// The networks to create: those that services join, unless they are external.
+  Collection<NetworkSpec> specs() {
+    return used.values();
+  }
+
+  void map(Setting service, ServiceSpec.Builder spec) {
+    var joined = joined(service);
+    var attachments = new TreeMap<String, NetworkAttachmentConfig>();
+    var address = "";
+    for (var own : joined) {
+      var network = declared.get(own.name());
+      var name = namespace.name(network);
+      if (!Namespace.isExternal(network) && !Networks.isLocal(name)) {
+        used.put(name, spec(network, name));
+      }
+      var attachment = NetworkAttachmentConfig.newBuilder().setTarget(name);
+      attachment
+          .addAllAliases(own.get("aliases").texts())
+          .putAllDriverOpts(own.get("driver_opts").pairs());
+      if (!Networks.isLocal(name)) {
+        attachment.addAliases(service.name());
+      }
+      attachments.put(name, attachment.build());
+      address = network.get("driver_opts").get(PORT_ADDRESS).textOr(address);
+    }
+    var task = spec.getTaskTemplateBuilder().addAllNetworks(attachments.values());
+    var mode = service.get("network_mode");
+    if (joined.isEmpty() && Networks.isLocal(mode.text())) {
+      task.addNetworksBuilder().setTarget(mode.text());
+    }
+    if (joined.isEmpty() && mode.text().matches("host|none")) {
+      if (!service.get("ports").items().isEmpty()) {
+        service.get("ports").warn("has no effect with `network_mode: " + mode.text() + "`");
+      }
+    } else {
+      spec.getEndpointSpecBuilder().addAllPorts(ports(service.get("ports"), address));
+    }
+  }
+
+  /// The service's settings for each of its networks.
+  private static List<Setting> joined(Setting service) {
+    var networks = service.get("networks");
+    var listed = networks.entries();
+    var mode = service.get("network_mode");
+    if (!mode.text().matches("|default|(service|container):.*")) {
+      if (!listed.isEmpty()) {
+        mode.warn("has no effect beside networks");
+        return listed;
+      }
+      if (!Networks.isLocal(mode.text())) {
+        mode.error("use host, bridge or none, or list the network under networks");
+      }
+      return List.of();
+    }
+    if (listed.size() > 1 || (listed.size() == 1 && !networks.has(DEFAULT))) {
+      return listed;
+    }
+    // Overlay networks need root, and processes don't.
+    var isProcess =
+        service.get(SkeinKeys.KEY).has("runtime") && !SkeinKeys.runtime(service).hasImage();
+    return isProcess && !networks.get(DEFAULT).isSet() ? List.of() : List.of(networks.get(DEFAULT));
+  }
+
+  private NetworkSpec spec(Setting network, String name) {
+    var spec =
+        NetworkSpec.newBuilder()
+            .setName(name)
+            .putAllLabels(namespace.labels(network.get("labels").pairs()))
+            .setDriver(Networks.OVERLAY)
+            .putAllOptions(network.get("driver_opts").pairs())
+            .removeOptions(PORT_ADDRESS)
+            .setInternal(network.get("internal").isTrue())
+            .setAttachable(network.get("attachable").isTrue())
+            .setEnableIpv6(network.get("enable_ipv6").isTrue());
+    var given = network.get("ipam");
+    var ipam = Ipam.newBuilder().setDriver(given.get("driver").text());
+    if (!ipam.getDriver().matches("|default")) {
+      given.get("driver").error("there are no plugins for addresses: leave it out");
+    }
+    ipam.putAllOptions(given.get("options").pairs());
+    for (var config : given.get("config").items()) {
+      ipam.addConfigBuilder()
+          .setSubnet(config.get("subnet").text())
+          .setIpRange(config.get("ip_range").text())
+          .setGateway(config.get("gateway").text())
+          .putAllAuxiliaryAddresses(config.get("aux_addresses").pairs());
+    }
+    return (ipam.build().getSerializedSize() == 0 ? spec : spec.setIpam(ipam)).build();
+  }
+
+  /// @param address for the ports that name none
+  private static List<PortConfig> ports(Setting list, String address) {
+    var ports = new ArrayList<PortConfig>();
+    for (var given : list.items()) {
+      var port =
+          PortConfig.newBuilder()
+              .setName(given.get("name").text())
+              .setProtocol(
+                  given.get("protocol").choice(Protocol.values()).orElse(Protocol.PROTOCOL_TCP))
+              .setPublishMode(
+                  given
+                      .get("mode")
+                      .choice(PublishMode.values())
+                      .orElse(PublishMode.PUBLISH_MODE_INGRESS));
+      given.check(
+          () -> {
+            port.setHostAddr(hostAddress(given.get("host_ip").textOr(address)));
+            port.setTargetPort(PublishedPort.range(given.get("target").text(), "target")[0]);
+            // As with Docker's client, each port of a range leads to the target.
+            var range = PublishedPort.range(given.get("published").textOr("0"), "published");
+            for (var published = range[0]; published <= range[1]; published++) {
+              ports.add(port.setPublishedPort(published).build());
+            }
+          });
+    }
+    return ports.stream().distinct().sorted(PORT_ORDER).toList();
+  }
+
+  /// "" for all addresses.
+  private static String hostAddress(String text) {
+    var address = NumericAddress.parse(text);
+    Setting.require(
+        text.isEmpty() || address.isPresent(), "invalid address '" + text + "': use an IP address");
+    return address.isPresent() && !address.get().isAnyLocalAddress() ? text : "";
+  }
+}

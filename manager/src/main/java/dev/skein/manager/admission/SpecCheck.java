@@ -1,0 +1,27 @@
+package dev.skein.manager.admission;
+
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ServiceCounts;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.Optional;
+
+/// The rules that need no cluster, for a client that can tell its user the line of a mistake.
+public final class SpecCheck {
+  /// A secret's data must be smaller.
+  public static final int SECRET_BYTES = 500 << 10;
+
+  /// A config's data must be smaller.
+  public static final int CONFIG_BYTES = 1_000 << 10;
+
+  private SpecCheck() {}
+
+  /// The first reason for which managers would refuse a spec.
+  public static Optional<String> problem(ServiceSpec spec) {
+    try {
+      ServiceSpecRules.check(ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec)));
+      return Optional.empty();
+    } catch (Rejection refused) {
+      return Optional.of(refused.getMessage());
+    }
+  }
+}

@@ -3,18 +3,19 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
 import dev.skein.testcluster.ReleaseOnly;
-import dev.skein.testcluster.Script;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /// The commands for experiments and exercises, as users type them, on a local cluster with isolated
-/// nodes. Needs root.
+/// nodes, and the ways between that cluster and its host. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
 class ChaosStoryTest {
@@ -48,22 +49,33 @@ class ChaosStoryTest {
 
   private static Path root;
   private static Path file;
+  private static Laptop laptop;
+  private static String networkBefore;
 
   @BeforeAll
   static void start() throws Exception {
     root = Files.createTempDirectory("skein-chaos-story");
     file = Files.writeString(root.resolve("experiment.yaml"), EXPERIMENT);
-    skein("dev", "up", "--isolated", "--managers", "3", "--workers", "1").ok();
+    laptop = new Laptop(root);
+    laptop.start();
+    networkBefore = laptop.network();
+    var up =
+        skein("dev up --isolated --managers 3 --workers 1 -- --label disk=ssd".split(" ")).ok();
+    assertThat(up.err()).doesNotContain("Warning");
   }
 
   @AfterAll
   static void stop() throws Exception {
-    skein("dev", "down").ok();
+    try {
+      skein("dev", "down").ok();
+    } finally {
+      laptop.close();
+    }
     FileTree.delete(root);
   }
 
   private static Outcome skein(String... words) throws IOException, InterruptedException {
-    return Script.run(Launcher.script(), Map.of("SKEIN_DEV_ROOT", root.toString()), words);
+    return laptop.skein(words);
   }
 
   @Test
@@ -184,6 +196,52 @@ class ChaosStoryTest {
         .contains("a cluster that is whole", "w1's daemon does not run", "skein dev start w1")
         .contains("skein dev down, then: skein dev up --isolated");
     skein("dev", "start", "w1").ok();
+  }
+
+  @Test
+  @Order(5)
+  void nodesPullThroughTheHostAndOnlyTheHostReachesTheirPorts() throws Exception {
+    var create = "service create --detach --name web --mode global -p 8080:80";
+    var words = new ArrayList<>(List.of(create.split(" ")));
+    words.addAll(List.of("--constraint", "engine.labels.disk==ssd", Laptop.IMAGE, "sh", "-c"));
+    words.add("echo hello >/index.html; httpd -f -h /");
+    skein(words.toArray(String[]::new)).ok();
+    skein("image", "pull", Laptop.PROXIED_IMAGE).ok();
+    // The host's own network has the first subnet.
+    for (var at : List.of("localhost", "10.77.1.1", "10.77.1.4")) {
+      awaitHello(at);
+    }
+    assertThat(skein("dev", "ps").ok().text()).containsPattern("localhost:8080/tcp +web +open");
+
+    laptop.inWorld("ip route add 10.77.1.0/24 via " + Laptop.ADDRESS).ok();
+    laptop.inWorld(curl(Laptop.ADDRESS) + " || " + curl("10.77.1.1")).failed();
+
+    skein("dev", "kill", "m1").ok();
+    awaitHello("localhost");
+  }
+
+  private static String curl(String host) {
+    return "curl --silent --noproxy '*' --max-time 2 http://" + host + ":8080/";
+  }
+
+  private static void awaitHello(String host) throws Exception {
+    Await.soon(
+        host + " answers",
+        () -> assertThat(laptop.onHost(curl(host)).ok().text()).isEqualTo("hello"));
+  }
+
+  @Test
+  @Order(6)
+  void noTraceStaysEvenIfTheClustersOwnProcessesHaveCrashed() throws Exception {
+    for (var process : List.of("gateway", "m2/containerd")) {
+      ProcessStamp.read(root.resolve(process).resolve("pid")).orElseThrow().destroyForcibly();
+    }
+    skein("dev", "down").ok();
+    assertThat(laptop.network()).isEqualTo(networkBefore);
+    assertThat(root.toFile().list()).doesNotContain("m1", "m2", "gateway", "uplink");
+    var id = Isolation.of(root).hub();
+    assertThat(laptop.onHost("cat /proc/mounts; ls /run; ps -eo args").ok().text())
+        .doesNotContain(id);
   }
 
   private static int orders(String host) throws IOException, InterruptedException {

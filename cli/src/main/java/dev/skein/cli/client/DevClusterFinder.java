@@ -40,6 +40,30 @@ public final class DevClusterFinder {
         : null;
   }
 
+  /// The command that starts a local cluster for containers, with the program as the user calls it.
+  public static String isolatedCommand(Map<String, String> environment) {
+    Path launcher = Path.of(environment.getOrDefault("SKEIN_LAUNCHER", "skein"));
+    // sudo finds only installed programs by their name.
+    boolean inCheckout = launcher.isAbsolute() && Files.exists(launcher.resolveSibling("pom.xml"));
+    boolean here = launcher.equals(Path.of("skein").toAbsolutePath());
+    return "sudo %s dev up --isolated"
+        .formatted(!inCheckout ? "skein" : here ? "./skein" : launcher);
+  }
+
+  /// What to do if containers don't run on a daemon: null unless it is a node of a local cluster
+  /// that is not isolated.
+  public static @Nullable String containerAdvice(Endpoint daemon, Map<String, String> environment) {
+    if (!(daemon instanceof Endpoint.Unix unix)) {
+      return null;
+    }
+    Path socket = Path.of(unix.path()).toAbsolutePath().normalize();
+    return socket.startsWith(root(environment)) && !Files.exists(socket.resolveSibling("disk.img"))
+        ? "This local cluster is not made for containers. Remove it with 'skein dev down', and"
+            + " start one that is: "
+            + isolatedCommand(environment)
+        : null;
+  }
+
   /// The directory of the user's local cluster; need not exist.
   public static Path root(Map<String, String> environment) {
     String own = environment.get("SKEIN_DEV_ROOT");

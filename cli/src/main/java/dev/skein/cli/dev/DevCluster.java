@@ -9,6 +9,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
+import dev.skein.host.process.Programs;
 import dev.skein.node.swarm.TaskLeftovers;
 import java.io.Closeable;
 import java.io.IOException;
@@ -74,6 +75,10 @@ public final class DevCluster {
 
   /// The nodes, managers first.
   public List<DevNode> nodes() throws IOException {
+    return nodes(root);
+  }
+
+  static List<DevNode> nodes(Path root) throws IOException {
     var nodes = new ArrayList<DevNode>();
     if (Files.isDirectory(root)) {
       try (var directories = Files.newDirectoryStream(root, "[mw]*")) {
@@ -117,11 +122,14 @@ public final class DevCluster {
     throw new FailureException("no daemon of the local cluster answers; see: skein dev ps");
   }
 
-  /// Creates a cluster of managers `m1`, `m2`, … and workers `w1`, `w2`, …
-  ///
-  /// @param isolated whether each node has its own network and disk, see [Isolation]
-  public void up(int managers, int workers, boolean isolated) throws IOException {
-    up(managers, workers, isolated, new JsonObject(), node -> Map.of());
+  /// How the nodes stand to the machine.
+  enum Layout {
+    /// They use its network and disk.
+    SHARED,
+    /// Each has its own, see [Isolation], and nothing leads out.
+    SEALED,
+    /// Each has its own, with an [Uplink] and a [Gateway].
+    CONNECTED
   }
 
   /// Prepares a node whose network exists and whose daemon does not run yet.
@@ -131,22 +139,34 @@ public final class DevCluster {
     Map<String, String> prepare(DevNode node) throws IOException;
   }
 
-  /// As the shorter form, with more settings.
+  /// As the longer form, with the defaults of the swarm and the daemons.
+  public void up(int managers, int workers, boolean isolated) throws IOException {
+    up(managers, workers, isolated, new JsonObject(), node -> Map.of());
+  }
+
+  /// Creates a cluster of managers `m1`, `m2`, … and workers `w1`, `w2`, …
   ///
+  /// @param isolated whether each node has its own network and disk, see [Isolation]
   /// @param spec the swarm's spec, in the format of Docker's API
   public void up(int managers, int workers, boolean isolated, JsonObject spec, Setup setup)
       throws IOException {
-    if (!nodes().isEmpty()) {
+    up(managers, workers, isolated ? Layout.SEALED : Layout.SHARED, spec, setup);
+  }
+
+  void up(int managers, int workers, Layout layout, JsonObject spec, Setup setup)
+      throws IOException {
+    if (!nodes().isEmpty() || Isolation.of(root).exists()) {
       throw new FailureException(
           "there already is a local cluster (%s); remove it first: skein dev down".formatted(root));
     }
+    Files.createDirectories(root);
     var nodes = new ArrayList<DevNode>();
-    var network = isolated ? Isolation.NETWORK : freeNetwork();
+    var network = layout == Layout.SHARED ? freeNetwork() : isolate(layout);
     for (var i = 1; i <= managers + workers; i++) {
       var name = i <= managers ? "m" + i : "w" + (i - managers);
       nodes.add(new DevNode(name, network + i, root.resolve(name)));
     }
-    make(nodes, isolated, setup);
+    make(nodes, layout, network, setup);
     var first = nodes.getFirst();
     try (var client = first.client()) {
       var init = addresses(first);
@@ -174,26 +194,52 @@ public final class DevCluster {
     throw new IOException("no network of 127.77.0.0/16 is free");
   }
 
-  private void make(List<DevNode> nodes, boolean isolated, Setup setup) throws IOException {
-    Files.createDirectories(root);
-    var isolation = Isolation.of(root);
-    if (isolated) {
-      var missing = Isolation.missing();
-      if (missing.isPresent()) {
-        throw new FailureException(missing.get());
-      }
-      isolation.create();
+  /// Creates the network between isolated nodes, and returns how its addresses begin.
+  private String isolate(Layout layout) throws IOException {
+    var missing = Isolation.missing();
+    if (missing.isPresent()) {
+      throw new FailureException(missing.get());
     }
+    if (layout == Layout.CONNECTED && Programs.find("nft").isEmpty()) {
+      throw new FailureException("isolated nodes need nft: apt-get install nftables");
+    }
+    var isolation = Isolation.of(root);
+    isolation.create();
+    if (layout == Layout.SEALED) {
+      isolation.address(Isolation.NETWORK + Isolation.ROUTER);
+      return Isolation.NETWORK;
+    }
+    var network = new Uplink(root).create();
+    isolation.address(network + (Isolation.ROUTER - 1));
+    return network;
+  }
+
+  private void make(List<DevNode> nodes, Layout layout, String network, Setup setup)
+      throws IOException {
     for (var node : nodes) {
       node.create(Map.of());
-      if (isolated) {
-        isolation.add(node);
+      if (layout != Layout.SHARED) {
+        // Applications keep their volumes on the disk; experiments only fill it.
+        var disk = layout == Layout.CONNECTED ? "20G" : "1G";
+        Isolation.of(root).add(node, network + Isolation.ROUTER, disk);
       }
       node.create(setup.prepare(node));
       start(node);
     }
+    startGateway(nodes.getFirst());
     for (var node : nodes) {
       awaitAnswer(node);
+    }
+  }
+
+  /// Starts the gateway if the cluster needs one that does not run.
+  private void startGateway(DevNode node) throws IOException {
+    if (new Uplink(root).exists()) {
+      Gateway.start(root, node.ownEnvironment());
+      await(
+          START_SECONDS,
+          "the gateway does not start; its log is below " + root,
+          () -> Gateway.isReady(root));
     }
   }
 
@@ -237,6 +283,7 @@ public final class DevCluster {
     if (node.process().isEmpty()) {
       start(node);
     }
+    startGateway(node);
     awaitAnswer(node);
   }
 
@@ -285,6 +332,7 @@ public final class DevCluster {
   public void down() throws IOException {
     var nodes = nodes();
     var failures = new ArrayList<IOException>();
+    attempt(failures, () -> Gateway.remove(root));
     for (var node : nodes) {
       attempt(
           failures,
@@ -300,6 +348,7 @@ public final class DevCluster {
     for (var node : nodes) {
       attempt(failures, () -> remove(node));
     }
+    attempt(failures, new Uplink(root)::remove);
     attempt(failures, Isolation.of(root)::remove);
     // A node may have had other ids, or an unreadable disk.
     attempt(failures, TaskLeftovers::sweepCgroups);

@@ -1,6 +1,11 @@
 package dev.skein.cli.dev;
 
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.DevClusterFinder;
+import dev.skein.cli.daemon.DaemonCommand;
+import dev.skein.cli.dev.DevCluster.Layout;
 import dev.skein.cli.format.Table;
+import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
@@ -11,9 +16,13 @@ import dev.skein.cli.framework.CommandProvider;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 
@@ -59,9 +68,11 @@ public final class DevCommands implements CommandProvider {
 
   private static Leaf up() {
     return Leaf.of(
-            "[OPTIONS]",
+            "[OPTIONS] [-- DAEMON_OPTION...]",
             "Start a local cluster and wait until all its nodes are ready. Its state is below"
-                + " ~/.local/share/skein/dev, or $SKEIN_DEV_ROOT.")
+                + " ~/.local/share/skein/dev, or $SKEIN_DEV_ROOT. The words after -- go to each"
+                + " 'skein daemon'.")
+        .arguments(0, Integer.MAX_VALUE)
         .flags(
             Flag.uint("managers", "Number of managers: 1, 3, 5 or 7")
                 .byDefault(String.valueOf(MANAGERS_DEFAULT)),
@@ -69,7 +80,8 @@ public final class DevCommands implements CommandProvider {
                 .byDefault(String.valueOf(WORKERS_DEFAULT)),
             Flag.bool(
                 "isolated",
-                "Give each node a network and a disk of its own, for experiments (root)"),
+                "Give each node its own network, disk and containerd, for containers and"
+                    + " experiments (root)"),
             Flag.bool("demo", "Create a service, call it through every node, scale it"),
             Flag.string(
                 "image", "string", "With --demo: run containers of this image (root, containerd)"))
@@ -77,7 +89,8 @@ public final class DevCommands implements CommandProvider {
             "skein dev up --demo",
             "skein dev up --demo --image traefik/whoami",
             "skein dev up --managers 1 --workers 0",
-            "skein dev up --isolated")
+            "skein dev up --isolated",
+            "skein dev up --isolated -- --label disk=ssd")
         .does(
             (context, arguments) -> {
               var managers = count(arguments, "managers", MANAGERS_DEFAULT);
@@ -91,23 +104,71 @@ public final class DevCommands implements CommandProvider {
                     "more than " + DevCluster.NODES_MAX + " nodes are too many for one machine");
               }
               var cluster = DevCluster.of(context);
-              var isolated = arguments.is("isolated");
-              if (isolated && arguments.is("demo")) {
-                throw new UsageException(
-                    "--demo calls the nodes from this machine's network, which --isolated nodes are"
-                        + " not in");
-              }
               if (arguments.has("image") && !arguments.is("demo")) {
                 throw new UsageException("--image needs --demo");
               }
-              cluster.up(managers, workers, isolated);
+              var options = daemonOptions(arguments.positional());
+              var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.SHARED;
+              cluster.up(
+                  managers,
+                  workers,
+                  layout,
+                  new JsonObject(),
+                  node -> prepare(context, node, options));
               show(context, cluster);
+              if (layout == Layout.CONNECTED) {
+                warnOfObstacles(context, cluster);
+              }
               if (arguments.is("demo")) {
                 new DevDemo(context, cluster).run(arguments.text("image"));
               }
               tellHowToUse(context, cluster);
               return ExitCode.SUCCESS;
             });
+  }
+
+  private static List<String> daemonOptions(List<String> words) {
+    var parsed = new ArgumentParser(new DaemonCommand().command().flags(), true).parse(words);
+    if (!parsed.positional().isEmpty()) {
+      throw new UsageException(
+          "\"%s\" is no option of 'skein daemon'".formatted(parsed.argument(0)));
+    }
+    for (var own : List.of("socket", "data-root", "hostname", "purge", "force-new-cluster")) {
+      if (parsed.has(own)) {
+        throw new UsageException("--" + own + " can't be given to all nodes of a local cluster");
+      }
+    }
+    return words;
+  }
+
+  private static Map<String, String> prepare(
+      CommandContext context, DevNode node, List<String> options) throws IOException {
+    Files.write(node.optionsFile(), options);
+    var variables = new HashMap<>(HostServices.proxyVariables(context.environment()));
+    if (node.isIsolated() && NodeContainerd.isInstalled() && !namesContainerd(context)) {
+      variables.putAll(new NodeContainerd(node).create());
+    }
+    return variables;
+  }
+
+  private static boolean namesContainerd(CommandContext context) {
+    return !context
+        .environment()
+        .getOrDefault(ContainerRuntimeConfig.SOCKET_VARIABLE, "")
+        .isEmpty();
+  }
+
+  private static void warnOfObstacles(CommandContext context, DevCluster cluster)
+      throws IOException {
+    new Uplink(cluster.root()).obstacle().ifPresent(context::warn);
+    if (!HostServices.canResolve()) {
+      context.warn("the nodes can't resolve names: /etc/resolv.conf has no IPv4 name server");
+    }
+    if (!NodeContainerd.isInstalled() && !namesContainerd(context)) {
+      context.warn(
+          "the nodes can't run containers: apt-get install containerd runc, then create the cluster"
+              + " again");
+    }
   }
 
   private static void tellHowToUse(CommandContext context, DevCluster cluster) throws IOException {
@@ -121,9 +182,13 @@ public final class DevCommands implements CommandProvider {
       out.println("  export SKEIN_HOST=" + host);
     }
     out.println("To remove it:         skein dev down");
-    if (!"root".equals(System.getProperty("user.name"))) {
+    if (new Uplink(cluster.root()).exists()) {
+      out.println("Published ports answer on localhost, and at each node's address.");
+    } else if (!context.root()) {
       out.println(
           "Without root it runs processes only: no containers, overlay networks or kernel mesh.");
+      out.println(
+          "For those:            " + DevClusterFinder.isolatedCommand(context.environment()));
     }
   }
 
@@ -133,11 +198,13 @@ public final class DevCommands implements CommandProvider {
   }
 
   private static Leaf ps() {
-    return Leaf.of("", "List the nodes of the local cluster.")
+    return Leaf.of(
+            "", "List the nodes of the local cluster, and the ports that it has on localhost.")
         .examples("skein dev ps")
         .does(
             (context, arguments) -> {
               show(context, DevCluster.of(context));
+              showPorts(context, DevCluster.of(context));
               return ExitCode.SUCCESS;
             });
   }
@@ -150,6 +217,19 @@ public final class DevCommands implements CommandProvider {
     }
     context.out().print(Table.align(lines));
     context.out().flush();
+  }
+
+  private static void showPorts(CommandContext context, DevCluster cluster) throws IOException {
+    if (Gateway.isReady(cluster.root())) {
+      var rows = new ArrayList<>(Gateway.ports(cluster.root()));
+      if (!rows.isEmpty()) {
+        rows.addFirst("PORT\tSERVICE\tSTATE");
+        context.out().print("\n" + Table.align(rows));
+      }
+    } else if (new Uplink(cluster.root()).exists()) {
+      context.warn(
+          "no port answers on localhost, because the gateway has ended: skein dev start m1");
+    }
   }
 
   private static Leaf down() {

@@ -3,6 +3,7 @@ package dev.skein.cli.dev;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Awaiting;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
@@ -12,7 +13,6 @@ import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -91,6 +91,16 @@ public record DevNode(String name, String address, Path directory) {
     return isIsolated() ? Isolation.inside(isolation().namespace(name)) : List.of();
   }
 
+  /// Its network namespace, if it is isolated.
+  Namespace namespace() {
+    return new Namespace(isolation().file().resolveSibling(isolation().namespace(name)));
+  }
+
+  /// The file with further options for the daemon, one word per line.
+  Path optionsFile() {
+    return directory.resolve("options");
+  }
+
   /// The file with the daemon's environment variables, one per line.
   public Path environmentFile() {
     return directory.resolve("environment");
@@ -127,6 +137,7 @@ public record DevNode(String name, String address, Path directory) {
                 .formatted(name));
       }
       Isolation.mount(this);
+      new NodeContainerd(this).start();
     }
     var command = new ArrayList<>(inside());
     command.addAll(
@@ -140,6 +151,9 @@ public record DevNode(String name, String address, Path directory) {
             data().toString(),
             "--hostname",
             name));
+    if (Files.exists(optionsFile())) {
+      command.addAll(Files.readAllLines(optionsFile()));
+    }
     command.addAll(List.of(flags));
     var builder =
         new ProcessBuilder(command)
@@ -149,14 +163,11 @@ public record DevNode(String name, String address, Path directory) {
     builder.environment().remove("SKEIN_HOST");
     builder.environment().putAll(ownEnvironment());
     var process = builder.start();
-    // Replace the file atomically, as others may read it at any moment.
-    var whole = directory.resolve("daemon.pid.new");
-    Files.writeString(whole, ProcessStamp.of(process.toHandle()));
-    Files.move(whole, processFile(), StandardCopyOption.ATOMIC_MOVE);
+    ProcessStamp.write(processFile(), process.toHandle());
     return process;
   }
 
-  private Map<String, String> ownEnvironment() throws IOException {
+  Map<String, String> ownEnvironment() throws IOException {
     var environment = new HashMap<String, String>();
     if (Files.exists(environmentFile())) {
       for (var line : Files.readAllLines(environmentFile())) {
@@ -197,8 +208,14 @@ public record DevNode(String name, String address, Path directory) {
 
   /// Removes all traces of the node, once its processes have ended.
   public void delete() throws IOException {
+    var containerd = new NodeContainerd(this);
+    if (isIsolated() && namespace().exists()) {
+      // Only containerd can remove its containers.
+      containerd.start();
+    }
     TaskLeftovers.remove(data());
-    if (isIsolated()) {
+    containerd.remove();
+    if (isIsolated() || namespace().exists()) {
       isolation().remove(this);
     }
     FileTree.delete(directory);
@@ -220,7 +237,7 @@ public record DevNode(String name, String address, Path directory) {
 
   /// Whether a process has ended and released its files, even if not reaped yet. If only its first
   /// thread has ended, the others still hold the files.
-  private static boolean hasEnded(ProcessHandle process) {
+  static boolean hasEnded(ProcessHandle process) {
     var state = stateOf(process);
     return state == 'X' || (state == 'Z' && threads(process) <= 1);
   }

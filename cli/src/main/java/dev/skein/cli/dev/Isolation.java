@@ -9,19 +9,21 @@ import java.util.Optional;
 
 /// Turns a local cluster's nodes into separate machines, each with its own network namespace and
 /// disk. A bridge in one more namespace connects them, so the machine's own network stays untouched
-/// and every cluster can use the same addresses. A disk is an ext4 file system in a file. Needs
-/// root.
+/// unless an [Uplink] leads there. A disk is an ext4 file system in a sparse file. Needs root.
 public final class Isolation {
 
-  /// The prefix of the nodes' addresses; the node's number follows.
+  /// The prefix of the nodes' addresses without an [Uplink]; the node's number follows.
   public static final String NETWORK = "10.77.0.";
 
   /// The bridge between the nodes, in the namespace [#hub]; each node's link there has its name.
   public static final String BRIDGE = "br0";
 
   private static final Path NAMESPACES = Path.of("/run/netns");
-  private static final String BRIDGE_ADDRESS = NETWORK + "254";
-  private static final String DISK_SIZE = "1G";
+
+  /// The last byte of the address to which nodes send what is not for their subnet.
+  static final int ROUTER = 254;
+
+  private static final String PREFIX = "skein-";
 
   private final String id;
 
@@ -33,13 +35,13 @@ public final class Isolation {
   public static Isolation of(Path root) {
     // If another directory has the same hash, "ip netns add" refuses.
     return new Isolation(
-        "skein-%08x".formatted(root.toAbsolutePath().normalize().toString().hashCode()));
+        PREFIX + "%08x".formatted(root.toAbsolutePath().normalize().toString().hashCode()));
   }
 
   /// Why this machine can't isolate nodes, with advice; empty if it can.
   public static Optional<String> missing() {
     if (!"root".equals(System.getProperty("user.name"))) {
-      return Optional.of("isolated nodes need root");
+      return Optional.of("isolated nodes need root: sudo skein dev up --isolated");
     }
     for (var tool :
         List.of(
@@ -64,6 +66,11 @@ public final class Isolation {
     return id;
   }
 
+  /// Eight characters that tell the cluster from others.
+  String tag() {
+    return id.substring(PREFIX.length());
+  }
+
   /// The file for entering the hub namespace.
   public Path file() {
     return NAMESPACES.resolve(hub());
@@ -84,12 +91,16 @@ public final class Isolation {
     SystemCommand.run("ip", "netns", "add", hub());
     ip(hub(), "link set lo up");
     ip(hub(), "link add " + BRIDGE + " type bridge forward_delay 0");
-    ip(hub(), "address add " + BRIDGE_ADDRESS + "/24 dev " + BRIDGE);
     ip(hub(), "link set " + BRIDGE + " up");
   }
 
+  /// Gives the hub its address.
+  void address(String address) throws IOException {
+    ip(hub(), "address add " + address + "/24 dev " + BRIDGE);
+  }
+
   /// Creates a node's network and disk.
-  void add(DevNode node) throws IOException {
+  void add(DevNode node, String router, String diskSize) throws IOException {
     var own = namespace(node.name());
     SystemCommand.run("ip", "netns", "add", own);
     ip(hub(), "link add " + node.name() + " type veth peer name eth0 netns " + own);
@@ -97,9 +108,9 @@ public final class Isolation {
     ip(own, "link set lo up");
     ip(own, "address add " + node.address() + "/24 dev eth0");
     ip(own, "link set eth0 up");
-    ip(own, "route add default via " + BRIDGE_ADDRESS);
+    ip(own, "route add default via " + router);
     var image = node.image();
-    SystemCommand.run("truncate", "-s", DISK_SIZE, image.toString());
+    SystemCommand.run("truncate", "-s", diskSize, image.toString());
     // Reserve nothing for root: a full disk must be full for the daemon too.
     SystemCommand.run("mkfs.ext4", "-q", "-F", "-m", "0", image.toString());
     mount(node);

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -33,5 +34,11 @@ public final class ProcessStamp {
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+  }
+
+  /// Replaces the file atomically, as others may read it at any moment.
+  static void write(Path file, ProcessHandle process) throws IOException {
+    var whole = Files.writeString(file.resolveSibling(file.getFileName() + ".new"), of(process));
+    Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.cli.progress;
 
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
@@ -10,6 +11,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.SlotProgress;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -52,6 +54,7 @@ public final class ServiceProgress {
     long answeredAt = firstAt;
     boolean verifying = false;
     long verifyingSince = 0;
+    boolean advised = false;
     for (int round = 0; ; round++) {
       long begun = context.nanoTime();
       long waitNanos = WAIT_MS * MS_NANOS;
@@ -62,6 +65,7 @@ public final class ServiceProgress {
         if (!quiet) {
           view.show(answer);
         }
+        advised = advised || advise(context, client, answer);
         switch (answer.getState()) {
           case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE -> {
             return ExitCode.SUCCESS;
@@ -97,6 +101,22 @@ public final class ServiceProgress {
         return ExitCode.SUCCESS;
       }
     }
+  }
+
+  /// Tells the user of a local cluster without containers how to get one with them.
+  private static boolean advise(
+      CommandContext context, EngineClient client, ServiceConvergence progress) {
+    for (SlotProgress slot : progress.getSlotsList()) {
+      if (slot.getProblem().contains("containerd") || slot.getProblem().contains("as root")) {
+        String advice = DevClusterFinder.containerAdvice(client.endpoint(), context.environment());
+        if (advice != null) {
+          context.printError(advice);
+          context.err().flush();
+        }
+        return true;
+      }
+    }
+    return false;
   }
 
   private static ServiceConvergence ask(

@@ -10,6 +10,9 @@ import java.io.IOException;
 /// routed traffic. If another program writes 1, before or after Skein, the host routes freely.
 public final class Router {
 
+  /// How the links to local clusters begin.
+  public static final String LOCAL_CLUSTER = "skd";
+
   private static final String SETTING = "net.ipv4.ip_forward";
   private static final String OFF = "0";
   private static final String OURS = "2";
@@ -73,7 +76,10 @@ public final class Router {
   }
 
   private static boolean isNeeded(Namespace host) throws IOException {
-    return host.links().stream().anyMatch(link -> link.startsWith("skt") || link.equals("skmesh"));
+    return host.links().stream()
+        .anyMatch(
+            link ->
+                link.startsWith("skt") || link.startsWith(LOCAL_CLUSTER) || link.equals("skmesh"));
   }
 
   private static boolean isGuarded(Namespace host) {

@@ -87,10 +87,10 @@ public final class DevCommands implements CommandProvider {
                 "image", "string", "With --demo: run containers of this image (root, containerd)"))
         .examples(
             "skein dev up --demo",
-            "skein dev up --demo --image traefik/whoami",
+            "skein dev up --isolated --demo --image traefik/whoami",
             "skein dev up --managers 1 --workers 0",
             "skein dev up --isolated",
-            "skein dev up --isolated -- --label disk=ssd")
+            "skein dev up --isolated -- --allow-privileged")
         .does(
             (context, arguments) -> {
               var managers = count(arguments, "managers", MANAGERS_DEFAULT);

@@ -112,7 +112,7 @@ public final class Isolation {
     var image = node.image();
     SystemCommand.run("truncate", "-s", diskSize, image.toString());
     // Reserve nothing for root: a full disk must be full for the daemon too.
-    SystemCommand.run("mkfs.ext4", "-q", "-F", "-m", "0", image.toString());
+    SystemCommand.run("mkfs.ext4", "-q", "-F", "-m", "0", "-J", "size=32", image.toString());
     mount(node);
   }
 

@@ -35,22 +35,6 @@ record Uplink(Path root) {
 
   private static final int TRIAL_MILLIS = 3000;
 
-  private static final String RULES =
-      """
-      {
-        chain forward {
-          type filter hook forward priority 0;
-          iifname "%1$s" ip saddr != %2$s0/24 drop
-          iifname "%1$s" tcp flags syn tcp option maxseg size set rt mtu
-          oifname "%1$s" ct state != { established, related } drop
-        }
-        chain postrouting {
-          type nat hook postrouting priority 100;
-          ip saddr %2$s0/24 oifname != "%1$s" masquerade
-        }
-      }
-      """;
-
   /// Written before anything that it stands for, so that a crash leaves nothing unknown.
   private Path record() {
     return root.resolve("uplink");
@@ -141,10 +125,28 @@ record Uplink(Path root) {
     try {
       HOST.run("nft", "list " + table());
     } catch (IOException missing) {
-      HOST.nft(noTable() + table() + " " + RULES.formatted(link(), Files.readString(record())));
+      HOST.nft(noTable() + table() + " " + rules());
     }
     Router.repair(HOST);
     Firewall.open(HOST, link());
+  }
+
+  private String rules() throws IOException {
+    return """
+    {
+      chain forward {
+        type filter hook forward priority 0;
+        iifname "%1$s" ip saddr != %2$s0/24 drop
+        iifname "%1$s" tcp flags syn tcp option maxseg size set rt mtu
+        oifname "%1$s" ct state != { established, related } drop
+      }
+      chain postrouting {
+        type nat hook postrouting priority 100;
+        ip saddr %2$s0/24 oifname != "%1$s" masquerade
+      }
+    }
+    """
+        .formatted(link(), Files.readString(record()));
   }
 
   /// Advice if the host's firewall keeps the nodes in. Tries a connection through the host to a

@@ -87,6 +87,7 @@ class GatewayTest {
                     "http_proxy", "http://127.0.0.1:99999",
                     "NO_PROXY", "127.0.0.1")))
         .containsExactlyInAnyOrder(
-            new InetSocketAddress("127.0.0.1", 3128), new InetSocketAddress("::1", 80));
+            new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 3128),
+            new InetSocketAddress(InetAddress.ofLiteral("::1"), 80));
   }
 }

@@ -3,6 +3,8 @@ package dev.skein.api;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.NodeSupport;
 import dev.skein.api.http.ApiException;
+import dev.skein.host.file.BlobStore;
+import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
@@ -18,7 +20,11 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Watch;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// A daemon that is told what it is.
@@ -29,7 +35,32 @@ final class FakeNode implements LocalNode {
   volatile InitRequest lastInit = InitRequest.getDefaultInstance();
   volatile JoinRequest lastJoin = JoinRequest.getDefaultInstance();
   volatile @Nullable ClusterState replica;
+
+  /// If set, the replica follows it.
+  volatile @Nullable ClusterStore store;
+
   volatile UserRole role = UserRole.USER_ROLE_ADMIN;
+
+  volatile BlobStore blobs = new BlobStore(Path.of("/proc/no-blobs"));
+
+  /// Stands for the other nodes.
+  volatile BlobStore peer = blobs;
+
+  @Override
+  public BlobStore blobs() {
+    return blobs;
+  }
+
+  @Override
+  public void fetchBlobs(List<Blob> wanted) throws IOException {
+    for (var blob : wanted) {
+      if (!blobs.has(blob.getDigest())) {
+        try (var content = peer.open(blob.getDigest(), 0)) {
+          blobs.write(blob.getDigest(), blob.getSize(), content);
+        }
+      }
+    }
+  }
 
   void becomeManager() {
     info =
@@ -89,7 +120,14 @@ final class FakeNode implements LocalNode {
 
   @Override
   public @Nullable ClusterState replica() {
-    return replica;
+    var live = store;
+    return live == null ? replica : live.state();
+  }
+
+  @Override
+  public @Nullable Watch watchReplica(Runnable changed) {
+    var live = store;
+    return live == null ? null : live.watch(changed);
   }
 
   @Override

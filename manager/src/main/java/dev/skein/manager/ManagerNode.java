@@ -5,6 +5,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.OldLeader;
 import dev.skein.manager.control.ControlService;
+import dev.skein.manager.control.ImageRecordsService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
 import dev.skein.manager.duty.autoscale.Autoscaler;
@@ -166,8 +167,11 @@ public final class ManagerNode implements AutoCloseable {
             new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
+    var images = new ImageRecordsService(store, mutations, config.clock());
     this.services =
         List.of(
+            images,
+            images.forNodes(),
             reports,
             new CheckupService(raft, reports, config.clock()),
             new CertificateAuthorityService(

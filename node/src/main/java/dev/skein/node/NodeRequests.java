@@ -2,12 +2,14 @@ package dev.skein.node;
 
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
+import dev.skein.host.file.BlobStore;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.node.certificate.Autolock;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.member.LocalWorkers;
 import dev.skein.node.member.Member;
 import dev.skein.node.support.Doctor;
+import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -15,9 +17,13 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Watch;
 import io.grpc.Channel;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.security.KeyPair;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,9 +70,34 @@ final class NodeRequests implements LocalNode {
 
   @Override
   public @Nullable ClusterState replica() {
+    var store = store();
+    return store == null ? null : store.state();
+  }
+
+  @Override
+  public @Nullable Watch watchReplica(Runnable changed) {
+    var store = store();
+    return store == null ? null : store.watch(changed);
+  }
+
+  private @Nullable ClusterStore store() {
     var present = node.member();
     var manager = present == null ? null : present.manager().running();
-    return manager == null ? null : manager.store().state();
+    return manager == null ? null : manager.store();
+  }
+
+  @Override
+  public BlobStore blobs() {
+    return BlobStore.ofWorker(files.worker());
+  }
+
+  @Override
+  public void fetchBlobs(List<Blob> blobs) throws IOException {
+    for (var blob : blobs) {
+      if (!blobs().has(blob.getDigest())) {
+        throw new IOException("this node lacks " + blob.getDigest());
+      }
+    }
   }
 
   @Override

@@ -1,7 +1,9 @@
 package dev.skein.state;
 
+import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.Image;
 import java.util.HashSet;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Images. Their rules decide races between changes that were admitted on the same state.
@@ -15,7 +17,12 @@ final class ImageKind extends Kind<Image> {
     if (after != null) {
       return takenTag(before, after, editor);
     }
-    return before == null || before.hasOrigin() ? null : user(before, editor);
+    return before == null ? null : user(before, editor);
+  }
+
+  @Override
+  public Map<String, String> labels(Image image) {
+    return image.getLabelsMap();
   }
 
   private @Nullable String takenTag(@Nullable Image before, Image after, StateEditor editor) {
@@ -36,7 +43,8 @@ final class ImageKind extends Kind<Image> {
   private static @Nullable String user(Image image, StateEditor editor) {
     var pin = "@" + image.getId();
     for (var service : editor.values(Kinds.SERVICE)) {
-      if (service.getSpec().getTaskTemplate().getContainerSpec().getImage().endsWith(pin)) {
+      var named = TaskImages.of(service.getSpec().getTaskTemplate());
+      if (!service.getPendingDelete() && named.stream().anyMatch(name -> name.endsWith(pin))) {
         return "image %s is in use by service %s".formatted(image.getId(), service.getId());
       }
     }

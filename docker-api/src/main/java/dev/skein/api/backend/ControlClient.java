@@ -8,6 +8,7 @@ import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.GetResponse;
+import dev.skein.proto.v1.ImageRecordsGrpc;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
@@ -71,6 +72,13 @@ public final class ControlClient {
   public UpgradesGrpc.UpgradesBlockingV2Stub upgrades() {
     requireManager();
     return UpgradesGrpc.newBlockingV2Stub(stub.getChannel())
+        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /// As [#call], for the records of images.
+  public ImageRecordsGrpc.ImageRecordsBlockingV2Stub images() {
+    requireManager();
+    return ImageRecordsGrpc.newBlockingV2Stub(stub.getChannel())
         .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 

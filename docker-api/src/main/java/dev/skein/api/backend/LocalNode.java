@@ -1,6 +1,8 @@
 package dev.skein.api.backend;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.host.file.BlobStore;
+import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.LocalNodeInfo;
@@ -9,7 +11,10 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Watch;
 import io.grpc.Channel;
+import java.io.IOException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// The daemon's node as the API uses it, in or out of a swarm.
@@ -28,6 +33,10 @@ public interface LocalNode {
   /// node is a manager.
   @Nullable ClusterState replica();
 
+  /// Watches the [#replica]; see [dev.skein.state.ClusterStore#watch]. Null unless this node is a
+  /// manager.
+  @Nullable Watch watchReplica(Runnable changed);
+
   /// The role of a user of the API. Whoever can open the socket or has a client certificate is an
   /// admin.
   ///
@@ -35,6 +44,13 @@ public interface LocalNode {
   default UserRole roleOf(String user) {
     return UserRole.USER_ROLE_ADMIN;
   }
+
+  /// This node's blobs of the cluster's images. Only a member may write to it.
+  BlobStore blobs();
+
+  /// Gets those of the blobs that this manager lacks from other nodes, and lets other nodes fetch
+  /// blobs from this one.
+  void fetchBlobs(List<Blob> blobs) throws IOException, InterruptedException;
 
   /// Checks this node and its swarm.
   NodeSupport support();

@@ -34,10 +34,12 @@ public final class Upload implements Response.Source {
     this.patience = patience;
   }
 
-  /// Whether a request's body is an upload: the archive of `docker cp`.
+  /// Whether a request's body is an upload: the archive of `docker cp` or `docker load`, or a blob.
   static boolean isOne(HttpRequest head) {
+    var path = head.uri().split("\\?", 2)[0];
     return head.method().equals(HttpMethod.PUT)
-        && head.uri().split("\\?", 2)[0].endsWith("/archive");
+        ? path.endsWith("/archive") || path.contains("/skein/v1/blobs/")
+        : head.method().equals(HttpMethod.POST) && path.endsWith("/images/load");
   }
 
   /// The body of the request that this thread answers, which must be an upload.

@@ -23,6 +23,8 @@ import dev.skein.api.route.container.ArchiveRoutes;
 import dev.skein.api.route.container.ContainerRoutes;
 import dev.skein.api.route.container.ExecRoutes;
 import dev.skein.api.route.container.VolumeRoutes;
+import dev.skein.api.route.image.ClusterImageRoutes;
+import dev.skein.api.route.image.ClusterImages;
 import dev.skein.api.route.image.ImageRoutes;
 import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.network.NetworkRoutes;
@@ -74,6 +76,7 @@ public final class RouteTable {
     var containers = new LocalContainers(node, random);
     var inventory = new Inventory(containers, node, clock);
     var tasks = new TaskRoutes(client, node);
+    var images = new ClusterImages(client, node, clock);
     var table = new ArrayList<Operation<?, ?>>();
     table.addAll(new SystemRoutes(config, client, node, inventory, host, clock).operations());
     table.addAll(new SwarmRoutes(client, node).operations());
@@ -84,8 +87,9 @@ public final class RouteTable {
     table.addAll(new ConvergenceRoutes(client).operations());
     table.addAll(new UpgradeRoutes(client).operations());
     table.addAll(tasks.operations());
-    table.addAll(new ImageRoutes(node).operations());
-    table.addAll(new RegistryRoutes(node).operations());
+    table.addAll(new ImageRoutes(node, images, clock).operations());
+    table.addAll(new ClusterImageRoutes(images).operations());
+    table.addAll(new RegistryRoutes(node, images).operations());
     table.addAll(new ConfigRoutes(client, Kinds.CONFIG, INSPECT).operations());
     table.addAll(new ConfigRoutes(client, Kinds.SECRET, VIEW).operations());
     table.addAll(new ContainerRoutes(containers, node, tasks, host, names, clock).operations());

@@ -83,6 +83,7 @@ public final class Admission {
               Mutation.UpdateObject _,
               Mutation.RemoveObject _ ->
               UserRole.USER_ROLE_DEPLOYER;
+          case Mutation.WithRules own -> own.role();
           default -> UserRole.USER_ROLE_ADMIN;
         };
     if (!Principals.has(principal, needed)) {

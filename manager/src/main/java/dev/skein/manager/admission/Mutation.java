@@ -12,6 +12,7 @@ import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpgradeRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 
@@ -21,6 +22,11 @@ public sealed interface Mutation {
   /// A mutation that needs nothing but the state, and so brings its own rules.
   non-sealed interface WithRules extends Mutation {
     Admission.Admitted decide(ClusterState state) throws Rejection;
+
+    /// The lowest role that may ask for it.
+    default UserRole role() {
+      return UserRole.USER_ROLE_ADMIN;
+    }
   }
 
   /// Creates a service.

@@ -75,7 +75,7 @@ public final class ServiceImages {
     return named.build();
   }
 
-  private static Stream<ImageName> images(Service service) {
+  static Stream<ImageName> images(Service service) {
     return Stream.concat(
             Stream.of(service.getSpec(), service.getPreviousSpec())
                 .map(ServiceSpec::getTaskTemplate),

@@ -19,6 +19,7 @@ public final class Dirty {
   private final Set<String> tasks = new LinkedHashSet<>();
   private boolean cluster;
   private boolean superseded;
+  private boolean images;
   private boolean everything;
   private final Lineages lineages = new Lineages();
 
@@ -53,6 +54,8 @@ public final class Dirty {
       nodes.add(change.id());
     } else if (change.object() instanceof Config config) {
       superseded |= config.getSuperseded();
+    } else if (change.is(Kinds.IMAGE)) {
+      images = true;
     } else if (change.is(Kinds.CLUSTER) || change.is(Kinds.NETWORK)) {
       cluster = true;
     }
@@ -63,6 +66,7 @@ public final class Dirty {
       case DirtyKey.OfService service -> services.add(service.id());
       case DirtyKey.OfNode node -> nodes.add(node.id());
       case DirtyKey.OfSlot slot -> slots.add(slot.slot());
+      case DirtyKey.OfImages _ -> images = true;
     }
   }
 
@@ -76,6 +80,7 @@ public final class Dirty {
   public boolean isClean() {
     return !cluster
         && !superseded
+        && !images
         && !everything
         && services.isEmpty()
         && nodes.isEmpty()
@@ -91,6 +96,11 @@ public final class Dirty {
   /// Whether a secret or config may have got a new version.
   public boolean superseded() {
     return superseded || everything;
+  }
+
+  /// Whether the cluster's images are to be examined.
+  public boolean images() {
+    return images || everything;
   }
 
   /// Whether the cluster's own object or a network changed.

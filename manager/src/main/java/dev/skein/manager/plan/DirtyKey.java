@@ -9,4 +9,6 @@ public sealed interface DirtyKey {
   record OfNode(String id) implements DirtyKey {}
 
   record OfSlot(Slot slot) implements DirtyKey {}
+
+  record OfImages() implements DirtyKey {}
 }

@@ -35,7 +35,6 @@ final class Redaction {
           FileTarget name uid gid
           Image tags media_type build_inputs
           ImageHolder node_id
-          ImageOrigin repository
           Ipam driver
           IpamConfig subnet ip_range gateway
           LocalNodeInfo node_id node_addr cluster_id

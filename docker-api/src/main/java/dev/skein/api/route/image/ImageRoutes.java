@@ -15,6 +15,7 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
+import dev.skein.model.ImageFilter;
 import dev.skein.proto.v1.ApiError;
 import dev.skein.proto.v1.ImageDetail;
 import dev.skein.proto.v1.ImageInfo;
@@ -24,19 +25,28 @@ import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.proto.v1.ImagesGrpc;
 import dev.skein.proto.v1.PullLine;
 import dev.skein.proto.v1.RegistryRequest;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
 import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.BlockingClientCall;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
-/// `/images`: the images of this node.
-public record ImageRoutes(LocalNode node) {
+/// `/images`: the images of this node, and on a manager also those of the cluster, whose names win.
+/// Reading them needs no leader.
+public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource clock) {
   /// Fields of an image's configuration, with the names that Docker's API gives them.
   private static final Map<String, String> INSPECTED =
       new TreeMap<>(
@@ -55,9 +65,7 @@ public record ImageRoutes(LocalNode node) {
   public List<Operation<?, ?>> operations() {
     return List.of(
         operation("GET /images/json?filters", "image.list", VIEW)
-            .answers(
-                Reply.list(ImageInfo.class),
-                request -> summaries(node.requireLocal(), query(request))),
+            .answers(Reply.list(ImageInfo.class), this::list),
         operation("POST /images/create?fromImage&tag&platform", "image.create", ADMIN)
             .answers(Reply.lines(PullLine.class), this::pull),
         operation("POST /images/prune?filters", "image.prune", ADMIN)
@@ -79,12 +87,76 @@ public record ImageRoutes(LocalNode node) {
   /// A node's images, as Docker lists them.
   public static List<ImageInfo> summaries(Channel local, ImageQuery query) throws StatusException {
     return ImagesGrpc.newBlockingV2Stub(local).list(query).getImagesList().stream()
-        .map(image -> image.toBuilder().setParentId("").setVirtualSize(image.getSize()).build())
+        .map(ImageRoutes::summary)
         .toList();
   }
 
-  private Response inspect(ApiRequest<?> request) throws StatusException {
-    var image = images().get(ImageRef.newBuilder().setRef(request.parameter("name")).build());
+  private static ImageInfo summary(ImageInfo image) {
+    return image.toBuilder().setParentId("").setVirtualSize(image.getSize()).build();
+  }
+
+  private List<ImageInfo> list(ApiRequest<?> request) throws StatusException {
+    var stored = cluster.replica().objects(Kinds.IMAGE).values();
+    if (stored.isEmpty()) {
+      return summaries(node.requireLocal(), query(request));
+    }
+    var all = new LinkedHashMap<String, ImageInfo>();
+    var taken = new HashSet<String>();
+    for (var image : stored) {
+      var info = summary(ClusterImages.info(image));
+      all.put(info.getId(), info);
+      taken.addAll(info.getRepoTagsList());
+    }
+    for (var local : summaries(node.requireLocal(), ImageQuery.getDefaultInstance())) {
+      var tags = local.getRepoTagsList().stream().filter(tag -> !taken.contains(tag)).toList();
+      var own = local.toBuilder().clearRepoTags().addAllRepoTags(tags).build();
+      all.merge(own.getId(), own, (known, _) -> merged(own, known));
+    }
+    var sorted =
+        all.values().stream()
+            .sorted(Comparator.comparingLong(ImageInfo::getCreated).reversed())
+            .toList();
+    try {
+      return sorted.stream()
+          .filter(ImageFilter.of(request.filters(), sorted, clock.instant()))
+          .toList();
+    } catch (IllegalArgumentException e) {
+      throw ApiException.badRequest(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// A node's image with the names that it has in the cluster.
+  private static ImageInfo merged(ImageInfo local, ImageInfo stored) {
+    return local.toBuilder()
+        .clearRepoTags()
+        .addAllRepoTags(union(stored.getRepoTagsList(), local.getRepoTagsList()))
+        .clearRepoDigests()
+        .addAllRepoDigests(union(stored.getRepoDigestsList(), local.getRepoDigestsList()))
+        .build();
+  }
+
+  private static List<String> union(List<String> first, List<String> second) {
+    return Stream.concat(first.stream(), second.stream()).distinct().toList();
+  }
+
+  /// The image with its configuration.
+  private ImageInfo get(String name) throws IOException, StatusException, InterruptedException {
+    var stored = StoredImages.find(cluster.replica(), name);
+    if (stored == null) {
+      return images().get(ImageRef.newBuilder().setRef(name).build());
+    }
+    var info = ClusterImages.info(stored);
+    try {
+      return merged(images().get(ImageRef.newBuilder().setRef(stored.getId()).build()), info);
+    } catch (StatusException notHere) {
+      var config = new ImageDocuments(stored.getId(), cluster::open).config();
+      return info.toBuilder().setDocument(config.toString()).build();
+    }
+  }
+
+  private Response inspect(ApiRequest<?> request)
+      throws IOException, StatusException, InterruptedException {
+    var image = get(request.parameter("name"));
     var document = JsonParser.parseString(image.getDocument()).getAsJsonObject();
     var json = ProtoJson.toJson(image);
     json.keySet().retainAll(Set.of("Id", "RepoTags", "RepoDigests", "Size"));
@@ -104,10 +176,25 @@ public record ImageRoutes(LocalNode node) {
     return Response.json(json);
   }
 
-  private List<ImageRemoval.Step> remove(ApiRequest<?> request) throws StatusException {
+  private List<ImageRemoval.Step> remove(ApiRequest<?> request)
+      throws StatusException, InterruptedException {
     var ref =
         ImageRef.newBuilder().setRef(request.parameter("name")).setForce(request.flag("force"));
-    return images().remove(ref.build()).getImagesDeletedList();
+    var stored = StoredImages.find(cluster.replica(), ref.getRef());
+    if (stored == null) {
+      return images().remove(ref.build()).getImagesDeletedList();
+    }
+    var steps = cluster.remove(ref.build()).getImagesDeletedList();
+    // Otherwise the node's own copy would appear in its place.
+    if (steps.stream().anyMatch(step -> !step.getDeleted().isEmpty())) {
+      ref.setRef(stored.getId());
+    }
+    try {
+      var _ = images().remove(ref.build());
+    } catch (StatusException _) {
+      // The node has none, or a container uses it.
+    }
+    return steps;
   }
 
   /// As with Docker, a failure before the first line is the answer's status, and a later one its

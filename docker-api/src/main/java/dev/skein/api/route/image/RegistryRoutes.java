@@ -10,6 +10,7 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
+import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.Distribution;
 import dev.skein.proto.v1.ImagesGrpc;
@@ -17,13 +18,16 @@ import dev.skein.proto.v1.LoginStatus;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RegistryLogin;
 import dev.skein.proto.v1.RegistryRequest;
+import dev.skein.proto.v1.ResolvedImage;
+import dev.skein.state.StoredImages;
 import io.grpc.StatusException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 
-/// `/auth` and `/distribution`: the daemon asks a registry for its client.
-public record RegistryRoutes(LocalNode node) {
+/// `/auth` and `/distribution`: the daemon asks a registry for its client. A name
+/// that the cluster has wins over a registry's.
+public record RegistryRoutes(LocalNode node, ClusterImages cluster) {
 
   public List<Operation<?, ?>> operations() {
     return List.of(
@@ -80,15 +84,14 @@ public record RegistryRoutes(LocalNode node) {
     return LoginStatus.newBuilder().setStatus("Login Succeeded").build();
   }
 
-  private Distribution distribution(ApiRequest<?> request) throws StatusException {
+  private Distribution distribution(ApiRequest<?> request)
+      throws StatusException, InterruptedException {
     var name = request.parameter("name");
     var found = Distribution.newBuilder();
     var manifest = found.getManifestBuilder();
     // For processes, an empty digest keeps Docker's client from warning that there is none.
     if (!ProcessImage.matches(name)) {
-      var image =
-          ImagesGrpc.newBlockingV2Stub(node.requireLocal())
-              .resolve(RegistryRequest.newBuilder().setName(name).setAuth(auth(request)).build());
+      var image = resolve(name, auth(request));
       manifest.setMediaType(image.getMediaType()).setDigest(image.getDigest());
       manifest.setSize(image.getSize());
       for (var each : image.getPlatformsList()) {
@@ -96,5 +99,23 @@ public record RegistryRoutes(LocalNode node) {
       }
     }
     return found.build();
+  }
+
+  private ResolvedImage resolve(String name, RegistryAuth auth)
+      throws StatusException, InterruptedException {
+    var stored =
+        cluster.isAvailable() && ImageName.isValid(name)
+            ? StoredImages.find(cluster.newest(), ImageName.parse(name))
+            : null;
+    if (stored == null) {
+      return ImagesGrpc.newBlockingV2Stub(node.requireLocal())
+          .resolve(RegistryRequest.newBuilder().setName(name).setAuth(auth).build());
+    }
+    return ResolvedImage.newBuilder()
+        .setMediaType(stored.getMediaType())
+        .setDigest(stored.getId())
+        .setSize(stored.getBlobs(0).getSize())
+        .addAllPlatforms(stored.getPlatformsList())
+        .build();
   }
 }

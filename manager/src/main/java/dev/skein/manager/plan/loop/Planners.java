@@ -7,6 +7,7 @@ import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.plan.cluster.RotationPlanner;
+import dev.skein.manager.plan.image.ImagePlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.reap.VersionPlanner;
 import dev.skein.manager.plan.rearrange.RearrangePlanner;
@@ -44,6 +45,7 @@ public final class Planners {
         new UpdatePlanner(tasks),
         new SchedulePlanner(),
         new ReapPlanner(),
-        new VersionPlanner());
+        new VersionPlanner(),
+        new ImagePlanner());
   }
 }

@@ -82,6 +82,7 @@ final class SizeGuard {
       case DirtyKey.OfService(var id) -> Kinds.SERVICE + " " + id;
       case DirtyKey.OfSlot(var slot) -> Kinds.SERVICE + " " + slot.serviceId();
       case DirtyKey.OfNode(var id) -> Kinds.NODE + " " + id;
+      case DirtyKey.OfImages _ -> Kinds.IMAGE.toString();
     };
   }
 }

@@ -7,6 +7,8 @@ import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecRelayGrpc;
+import dev.skein.proto.v1.HoldersGrpc;
+import dev.skein.proto.v1.ImageRecordsGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.ReportsGrpc;
@@ -28,6 +30,8 @@ enum AccessPolicy {
           Map.entry(DispatcherGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(UpgradesGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(NodeUpgradesGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(ImageRecordsGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(HoldersGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),

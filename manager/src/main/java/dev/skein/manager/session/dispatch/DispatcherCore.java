@@ -118,6 +118,7 @@ public final class DispatcherCore {
     sessions.assignAll(opened, state);
     sessions.sendMesh(opened, mesh.complete());
     drains.opened(state, nodeId);
+    HolderNudges.opened(sessions, opened, hello, state);
     try {
       reports.report(opened, hello.getTasksList(), now);
     } catch (StatusException refused) {
@@ -202,6 +203,7 @@ public final class DispatcherCore {
       case Commit commit -> {
         mesh.committed(commit);
         networks.committed(commit);
+        HolderNudges.committed(sessions, commit);
         for (var change : commit.changes()) {
           var task = change.of(Kinds.TASK);
           var node = change.of(Kinds.NODE);

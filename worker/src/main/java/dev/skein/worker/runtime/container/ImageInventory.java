@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.FilterValue;
+import dev.skein.model.ImageFilter;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
@@ -167,16 +167,9 @@ final class ImageInventory {
   /// Removes the unneeded images that pass the filters: those without a tag, or all with
   /// `dangling=false`.
   ImageRemoval prune(List<Filter> filters, Instant now) throws IOException {
-    var all =
-        filters.stream()
-            .filter(filter -> filter.getName().equals("dangling"))
-            .anyMatch(filter -> !FilterValue.isTrue("dangling", filter.getValues(0)));
-    var others = filters.stream().filter(filter -> !filter.getName().equals("dangling")).toList();
+    var all = list(List.of(), now);
     var chosen =
-        list(others, now).stream()
-            .filter(image -> all || image.getRepoTagsCount() == 0)
-            .map(ImageInfo::getId)
-            .toList();
+        all.stream().filter(ImageFilter.ofPrune(filters, all, now)).map(ImageInfo::getId).toList();
     for (var image :
         unneeded(
             images.values().stream().filter(each -> chosen.contains(each.stored.id())).toList())) {

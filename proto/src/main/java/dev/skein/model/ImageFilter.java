@@ -1,6 +1,5 @@
-package dev.skein.worker.runtime.container;
+package dev.skein.model;
 
-import dev.skein.model.FilterValue;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
 import java.nio.file.FileSystems;
@@ -11,14 +10,14 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /// Docker's filters for listing and pruning images.
-final class ImageFilter {
+public final class ImageFilter {
   private ImageFilter() {}
 
   /// Whether an image passes all filters.
   ///
   /// @param all the images that `before` and `since` may name
   /// @throws IllegalArgumentException if a filter is unknown or malformed
-  static Predicate<ImageInfo> of(List<Filter> filters, List<ImageInfo> all, Instant now) {
+  public static Predicate<ImageInfo> of(List<Filter> filters, List<ImageInfo> all, Instant now) {
     Predicate<ImageInfo> passes = _ -> true;
     for (var filter : filters) {
       var each =
@@ -30,6 +29,17 @@ final class ImageFilter {
                   : each.reduce(_ -> true, Predicate::and));
     }
     return passes;
+  }
+
+  /// As [#of], but an image with a tag passes only with `dangling=false`, and one without always.
+  public static Predicate<ImageInfo> ofPrune(
+      List<Filter> filters, List<ImageInfo> all, Instant now) {
+    var tagged =
+        filters.stream()
+            .filter(filter -> filter.getName().equals("dangling"))
+            .anyMatch(filter -> !FilterValue.isTrue("dangling", filter.getValues(0)));
+    var others = filters.stream().filter(filter -> !filter.getName().equals("dangling")).toList();
+    return of(others, all, now).and(image -> tagged || image.getRepoTagsCount() == 0);
   }
 
   private static Predicate<ImageInfo> one(

@@ -1,0 +1,71 @@
+package dev.skein.api.route.image;
+
+import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ByteStreams;
+import dev.skein.api.http.Upload;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Audit;
+import dev.skein.api.operation.Operation;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.BlobDigests;
+import dev.skein.proto.v1.CommitImageRequest;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.ImageRemoval;
+import dev.skein.proto.v1.StoredImage;
+import dev.skein.proto.v1.StoredImageList;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
+import io.grpc.StatusException;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// `/skein/v1/images` and `/skein/v1/blobs`: the images that the cluster keeps.
+public record ClusterImageRoutes(ClusterImages images) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("POST /skein/v1/blobs/missing", "blob.missing", DEPLOY)
+            .takes(BlobDigests.class)
+            .audited(Audit.NEVER)
+            .answers(BlobDigests.class, this::missing),
+        operation("PUT /skein/v1/blobs/{digest}", "blob.upload", DEPLOY)
+            .takesBytes("application/octet-stream")
+            .answersEmpty(
+                201,
+                request ->
+                    images.upload(request.parameter("digest"), ByteStreams.of(Upload.current()))),
+        operation("POST /skein/v1/images", "image.commit", DEPLOY)
+            .takes(CommitImageRequest.class)
+            .answers(StoredImage.class, request -> images.commit(request.body())),
+        operation("GET /skein/v1/images?name", "image.stored", VIEW)
+            .answers(StoredImageList.class, this::list),
+        operation("POST /skein/v1/images/prune?filters", "image.collect", ADMIN)
+            .answers(ImageRemoval.class, request -> images.prune(request.filters())));
+  }
+
+  private BlobDigests missing(ApiRequest<BlobDigests> request)
+      throws IOException, StatusException, InterruptedException {
+    var missing = images.missing(request.body().getDigestsList());
+    return BlobDigests.newBuilder().addAllDigests(missing).build();
+  }
+
+  /// The newest first.
+  private StoredImageList list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var state = images.latest();
+    var name = request.query("name");
+    var found =
+        name == null
+            ? state.objects(Kinds.IMAGE).values().stream()
+            : Stream.ofNullable(StoredImages.find(state, name));
+    var list = StoredImageList.newBuilder();
+    found
+        .sorted(Comparator.comparing(Image::getCreatedAt, Times::compare).reversed())
+        .forEach(image -> list.addImages(ClusterImages.view(state, image)));
+    return list.build();
+  }
+}

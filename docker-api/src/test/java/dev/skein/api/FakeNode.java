@@ -22,6 +22,7 @@ import dev.skein.state.Backup;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Watch;
+import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,6 +46,13 @@ final class FakeNode implements LocalNode {
 
   /// Stands for the other nodes.
   volatile BlobStore peer = blobs;
+
+  volatile @Nullable Channel local;
+
+  @Override
+  public @Nullable Channel local() {
+    return local;
+  }
 
   @Override
   public BlobStore blobs() {

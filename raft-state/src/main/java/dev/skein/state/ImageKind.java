@@ -1,5 +1,6 @@
 package dev.skein.state;
 
+import dev.skein.model.ImageName;
 import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.Image;
 import java.util.HashSet;
@@ -44,7 +45,8 @@ final class ImageKind extends Kind<Image> {
     var pin = "@" + image.getId();
     for (var service : editor.values(Kinds.SERVICE)) {
       var named = TaskImages.of(service.getSpec().getTaskTemplate());
-      if (!service.getPendingDelete() && named.stream().anyMatch(name -> name.endsWith(pin))) {
+      if (!service.getPendingDelete()
+          && named.stream().anyMatch(name -> name.endsWith(pin) && ImageName.isValid(name))) {
         return "image %s is in use by service %s".formatted(image.getId(), service.getId());
       }
     }

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.CommitImageRequest;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
@@ -180,6 +181,10 @@ final class AuditEntry {
       case UpgradeRequest upgrade -> {
         target(upgrade.getDigest());
         changes(UpgradeRequest.getDefaultInstance(), upgrade, keepsOwn);
+      }
+      case CommitImageRequest commit -> {
+        target(commit.getTagsCount() == 0 ? commit.getDigest() : commit.getTags(0));
+        detail("Digest", commit.getDigest());
       }
       case RejoinRequest rejoin -> target(rejoin.getRemoteAddr());
       case ExecConfig config -> command(config);

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
 import java.util.Collection;
 import java.util.List;
 
@@ -42,6 +43,7 @@ public final class ClusterMetrics {
           "availability",
           Metrics.label(node.getSpec().getAvailability()));
     }
+    images(metrics, state);
     var cluster = state.cluster();
     if (cluster != null && cluster.getSpec().hasBackup()) {
       backup(metrics, cluster.getBackupStatus());
@@ -57,6 +59,23 @@ public final class ClusterMetrics {
         service(metrics, service, view.status(service), labels);
         tasks(metrics, state.tasksOfService(service.getId()), labels);
       }
+    }
+  }
+
+  private static void images(Metrics metrics, ClusterState state) {
+    var counts = new int[StoredImages.COPIES + 1];
+    for (var image : state.objects(Kinds.IMAGE).values()) {
+      if (!image.hasUnusedSince()) {
+        counts[Math.min(StoredImages.holders(state, image).size(), StoredImages.COPIES)]++;
+      }
+    }
+    for (var copies = 0; copies < counts.length; copies++) {
+      metrics.gauge(
+          "skein_cluster_images",
+          "Images that have a tag or a user, by their copies on nodes that are up.",
+          counts[copies],
+          "copies",
+          Integer.toString(copies));
     }
   }
 

@@ -16,8 +16,7 @@ public final class EventFilter {
   private static final Set<String> GENERAL = Set.of("type", "event", "scope", "label");
 
   /// Docker's kinds that have no events here: their filters match nothing.
-  private static final Set<String> ONLY_DOCKER =
-      Set.of("container", "image", "volume", "plugin", "daemon");
+  private static final Set<String> ONLY_DOCKER = Set.of("container", "volume", "plugin", "daemon");
 
   private static final Set<String> KNOWN =
       Stream.of(GENERAL, ONLY_DOCKER, Kinds.ALL)

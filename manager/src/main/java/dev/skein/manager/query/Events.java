@@ -8,6 +8,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.JobStatus;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
@@ -17,6 +18,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
+import dev.skein.state.StoredImages;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,6 +71,24 @@ final class Events {
   /// Users see a new version as its creation; former versions have no name any more.
   static Event.@Nullable Builder config(Commit commit, ObjectChange<Config> change) {
     return change.object().getSuperseded() ? null : named(commit, change);
+  }
+
+  /// Null unless the image comes or goes, or its tags or its number of copies change.
+  static Event.@Nullable Builder storedImage(Commit commit, ObjectChange<Image> change) {
+    var event = named(commit, change).putAttributes("name", StoredImages.name(change.object()));
+    var before = change.before();
+    var after = change.after();
+    if (before == null || after == null) {
+      return event;
+    }
+    var unchanged = event.getAttributesCount();
+    var diff = new Diff<>(event, before, after);
+    diff.add(
+        "tags",
+        image ->
+            String.join(",", image.getTagsList().stream().map(StoredImages::familiar).toList()));
+    diff.add("copies", image -> "" + StoredImages.holders(commit.after(), image).size());
+    return event.getAttributesCount() == unchanged ? null : event;
   }
 
   private static <M extends Message> Timestamp time(ObjectChange<M> change, Instant now) {

@@ -13,9 +13,12 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -37,6 +40,9 @@ final class ClusterChecks {
     }
     var findings =
         new ArrayList<>(List.of(versions(state), services(state, now), backup(cluster, now)));
+    if (!state.objects(Kinds.IMAGE).isEmpty()) {
+      findings.add(images(state));
+    }
     if (cluster.hasRootRotation()) {
       findings.add(
           warning(
@@ -75,6 +81,25 @@ final class ClusterChecks {
     return status.hasLastSuccessAt() && age.compareTo(BACKUP_OLD) < 0
         ? ok("backup", seen)
         : warning("backup", seen + advice);
+  }
+
+  /// An image that nothing needs any more does not count.
+  static Finding images(ClusterState state) {
+    var scarce =
+        state.objects(Kinds.IMAGE).values().stream()
+            .filter(image -> !image.hasUnusedSince())
+            .filter(image -> StoredImages.holders(state, image).size() < StoredImages.COPIES)
+            .sorted(Comparator.comparingInt(image -> StoredImages.holders(state, image).size()))
+            .toList();
+    if (scarce.isEmpty()) {
+      return ok("images", "each has two copies");
+    }
+    var others = scarce.stream().skip(1).map(StoredImages::name).toList();
+    return warning(
+        "images",
+        StoredImages.shortage(state, scarce.getFirst())
+            + (others.isEmpty() ? "" : ". Also short of copies: " + some(others, NAMES_MAX))
+            + ". See \"skein image ls --cluster\".");
   }
 
   private static Finding versions(ClusterState state) {

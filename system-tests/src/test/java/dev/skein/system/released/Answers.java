@@ -58,6 +58,7 @@ public final class Answers {
     var route = LISTS.getOrDefault(kind, "/skein/v1/" + kind + "s");
     return switch (kind) {
       case "cluster" -> List.of(client.object(route));
+      case "image" -> client.list("/images/json").asList();
       case "volume" ->
           client.find(route).map(all -> all.getAsJsonArray("Volumes").asList()).orElse(List.of());
       default -> client.list(route).asList();
@@ -68,6 +69,7 @@ public final class Answers {
     return switch (kind) {
       case "node" -> Json.text(object, "Description.Hostname");
       case "task" -> Json.text(object, "ServiceName") + "/" + Json.text(object, "ID");
+      case "image" -> Json.text(object, "Id");
       case "network", "volume" -> Json.text(object, "Name");
       default -> Json.text(object, "Spec.Name");
     };

@@ -53,21 +53,30 @@ public final class ImageCommands {
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS] [REPOSITORY[:TAG]]", "List the images of this node.")
+    return Leaf.of(
+            "[OPTIONS] [REPOSITORY[:TAG]]",
+            "List the images of this node, and on a manager also those of the cluster.")
         .flags(
+            Flag.bool("cluster", "List the cluster's images, and the nodes that hold them"),
             Flag.bool("digests", "Show digests"),
             Filters.FILTER,
             Filters.FORMAT,
             Filters.NO_TRUNC,
             Filters.QUIET)
         .naming(Naming.IMAGES)
-        .examples("skein image ls", "skein image ls --filter dangling=true -q")
+        .examples(
+            "skein image ls",
+            "skein image ls --cluster",
+            "skein image ls --filter dangling=true -q")
         .readOnly()
         .calls(ImageCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
+    if (arguments.is("cluster")) {
+      return ClusterImageListing.print(context, arguments, client);
+    }
     String digest = arguments.is("digests") ? "{{.Digest}}\t" : "";
     String table = "{{.Repository}}\t{{.Tag}}\t" + digest + "{{.ID}}\t{{.CreatedSince}}\t{{.Size}}";
     Listing<Named> listing =
@@ -86,7 +95,8 @@ public final class ImageCommands {
         .forEach(name -> filters.computeIfAbsent("reference", _ -> new ArrayList<>()).add(name));
     for (JsonElement image : client.list(Query.of("/images/json").filters(filters).toString())) {
       List<String> tags = Json.texts(image, "RepoTags");
-      for (String name : tags.isEmpty() ? Json.texts(image, "RepoDigests") : tags) {
+      List<String> names = tags.isEmpty() ? Json.texts(image, "RepoDigests") : tags;
+      for (String name : names.isEmpty() ? List.of("<none>:<none>") : names) {
         listing.addRow(listing.row(new Named(image, name)));
       }
     }
@@ -184,7 +194,9 @@ public final class ImageCommands {
 
   private static Leaf rm() {
     return Leaf.of(
-            "[OPTIONS] IMAGE [IMAGE...]", "Remove images that no container uses from this node.")
+            "[OPTIONS] IMAGE [IMAGE...]",
+            "Remove images that no container uses from this node, or pushed images from the"
+                + " cluster.")
         .flags(Flag.bool("force", 'f', "Also if a service names it, or it has several tags"))
         .naming(Naming.IMAGES)
         .examples("skein image rm nginx:1.27")
@@ -216,23 +228,27 @@ public final class ImageCommands {
             "[OPTIONS]", "Remove images without a tag that no container uses and no service names.")
         .flags(
             Flag.bool("all", 'a', "Also those with a tag"),
+            Flag.bool("cluster", "Remove the cluster's images instead of this node's"),
             Filters.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
             Confirmation.FORCE)
-        .examples("skein image prune --all --filter until=720h")
+        .examples(
+            "skein image prune --all --filter until=720h", "skein image prune --cluster --all")
         .calls(REMOVAL_SECONDS, ImageCommands::removeUnused);
   }
 
   private static int removeUnused(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     boolean all = arguments.is("all");
+    boolean cluster = arguments.is("cluster");
+    String which = cluster ? "images of the cluster" : "images";
     if (Confirmation.ask(
         context,
         arguments,
-        "This will remove all unused images" + (all ? "." : " without a tag."))) {
+        "This will remove all unused " + which + (all ? "." : " without a tag."))) {
       Map<String, List<String>> filters = Filters.of(arguments);
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
-      JsonElement removed =
-          client.post(Query.of("/images/prune").filters(filters).toString(), null);
+      String route = cluster ? "/skein/v1/images/prune" : "/images/prune";
+      JsonElement removed = client.post(Query.of(route).filters(filters).toString(), null);
       printSteps(context, Json.array(removed, "ImagesDeleted"));
       context.println(
           "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));

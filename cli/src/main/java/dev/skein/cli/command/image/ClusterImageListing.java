@@ -1,0 +1,62 @@
+package dev.skein.cli.command.image;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.StoredImage;
+import dev.skein.proto.v1.StoredImageList;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein image ls --cluster`
+final class ClusterImageListing {
+  private record Row(StoredImage image, String name) {}
+
+  private ClusterImageListing() {}
+
+  static int print(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    if (!Filters.of(arguments).isEmpty()) {
+      throw new UsageException("--filter can't be used with --cluster: give a repository instead");
+    }
+    boolean full = arguments.is("no-trunc") || arguments.is("digests");
+    Listing<Row> listing =
+        new Listing<Row>(
+                "{{.Name}}\t{{.Digest}}\t{{.Size}}\t{{.Copies}}\t{{.Holders}}\t{{.PushedSince}}",
+                "Digest")
+            .field("Name", Row::name)
+            .field("Digest", row -> digest(row.image(), full))
+            .field("Size", row -> Human.bytes(row.image().getSize()))
+            .field("Copies", row -> row.image().getHoldersCount())
+            .field("Holders", row -> String.join(",", row.image().getHoldersList()))
+            .field(
+                "PushedSince",
+                "PUSHED",
+                row -> Human.ago(Times.instant(row.image().getCreatedAt()), context.now()));
+    StoredImageList all =
+        new TypedClient(client).get("/skein/v1/images", StoredImageList.getDefaultInstance());
+    for (StoredImage image : all.getImagesList()) {
+      for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
+        if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {
+          listing.addRow(listing.row(new Row(image, name)));
+        }
+      }
+    }
+    return Filters.print(context, arguments, listing);
+  }
+
+  private static String digest(StoredImage image, boolean full) {
+    String digest = image.getDigest();
+    return full ? digest : Human.shortId(digest.substring(digest.indexOf(':') + 1));
+  }
+
+  private static boolean matches(String name, String asked) {
+    return name.equals(asked) || name.startsWith(asked + ":");
+  }
+}

@@ -50,7 +50,7 @@ public final class EngineClient implements Closeable {
 
   private final Endpoint endpoint;
   private final @Nullable TlsFiles tls;
-  private final int timeoutSeconds;
+  private int timeoutSeconds;
   private volatile @Nullable HttpConnection connection;
   private long index;
   private String registryAuth = "";
@@ -180,7 +180,7 @@ public final class EngineClient implements Closeable {
 
   /// As [#stream(String)], with another method.
   public Stream stream(String method, String target) throws IOException {
-    HttpConnection.Response response = send(method, target, null, JSON);
+    HttpConnection.Response response = send(request(method, target, null, JSON));
     if (response.status() >= 400) {
       throw refusal(response);
     }
@@ -197,10 +197,7 @@ public final class EngineClient implements Closeable {
     try {
       var _ = exchange("POST", target, body, response -> response.body().transferTo(to));
     } catch (UnknownOutcomeException e) {
-      // The cause may be a full disk as well as a broken connection.
-      Throwable cause = requireNonNull(e.getCause());
-      throw new IOException(
-          "the transfer broke off: " + Objects.toString(cause.getMessage(), "it took too long"), e);
+      throw brokeOff(e);
     }
   }
 
@@ -232,6 +229,45 @@ public final class EngineClient implements Closeable {
       throw new ApiException(400, Json.text(object, "message"));
     }
     return object;
+  }
+
+  /// Writes a request's body.
+  @FunctionalInterface
+  public interface Content {
+    void writeTo(OutputStream out) throws IOException;
+  }
+
+  /// Sends a body of any size, and returns the answer's text. The time limit does not end a call
+  /// while its bytes flow.
+  public String transmit(String method, String target, Content content) throws IOException {
+    try {
+      return exchange(
+          method,
+          target,
+          null,
+          current -> current.exchange(method, target, JSON, content),
+          EngineClient::readText);
+    } catch (UnknownOutcomeException e) {
+      throw brokeOff(e);
+    }
+  }
+
+  /// Makes calls whose answers may take at least this long.
+  public <T> T patiently(int seconds, Change<T> calls) throws IOException {
+    int usual = timeoutSeconds;
+    timeoutSeconds = Math.max(usual, seconds);
+    try {
+      return calls.attempt();
+    } finally {
+      timeoutSeconds = usual;
+    }
+  }
+
+  /// The cause may be a disk as well as the connection.
+  private static IOException brokeOff(UnknownOutcomeException e) {
+    Throwable cause = requireNonNull(e.getCause());
+    return new IOException(
+        "the transfer broke off: " + Objects.toString(cause.getMessage(), "it took too long"), e);
   }
 
   /// A connection's two directions, each for a thread of its own.
@@ -273,12 +309,29 @@ public final class EngineClient implements Closeable {
   <T> T exchange(
       String method, String target, @Nullable JsonElement body, String accept, Reading<T> reading)
       throws IOException {
+    return exchange(method, target, body, request(method, target, body, accept), reading);
+  }
+
+  /// Sends a request and reads the head of its answer.
+  @FunctionalInterface
+  private interface Request {
+    HttpConnection.Response send(HttpConnection connection) throws IOException;
+  }
+
+  private Request request(String method, String target, @Nullable JsonElement body, String accept) {
+    byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
+    return current -> current.exchange(method, target, accept, registryAuth, json);
+  }
+
+  private <T> T exchange(
+      String method, String target, @Nullable JsonElement body, Request request, Reading<T> reading)
+      throws IOException {
     index = 0;
     CountDownLatch answered = new CountDownLatch(1);
     Watch watch = new Watch(this, answered, timeoutSeconds);
     watch.start();
     try {
-      HttpConnection.Response response = send(method, target, body, accept);
+      HttpConnection.Response response = send(request);
       if (response.status() >= 400) {
         ApiException refusal = refusal(response);
         throw refusal.status() == IN_DOUBT && !method.equals("GET")
@@ -329,16 +382,14 @@ public final class EngineClient implements Closeable {
         : new UnknownOutcomeException(message, target, body, cause);
   }
 
-  private HttpConnection.Response send(
-      String method, String target, @Nullable JsonElement body, String accept) throws IOException {
-    byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
+  private HttpConnection.Response send(Request request) throws IOException {
     HttpConnection current = connection;
     if (current == null) {
       current = connect();
       connection = current;
     }
     try {
-      return current.exchange(method, target, accept, registryAuth, json);
+      return request.send(current);
     } catch (IOException e) {
       close();
       throw e;
@@ -458,10 +509,15 @@ public final class EngineClient implements Closeable {
     @Override
     public void run() {
       try {
+        long progress = 0;
         // Repeated, because at first there may be no connection yet.
         while (!answered.await(seconds, TimeUnit.SECONDS)) {
-          fired = true;
           HttpConnection current = client.connection;
+          if (current != null && current.progress() != progress) {
+            progress = current.progress();
+            continue;
+          }
+          fired = true;
           if (current != null) {
             current.close();
           }

@@ -32,6 +32,7 @@ final class HttpConnection implements Closeable {
   private final Closeable transport;
   private final InputStream in;
   private final OutputStream out;
+  private volatile @Nullable ChunkedOutputStream upload;
 
   private HttpConnection(Closeable transport, InputStream in, OutputStream out) {
     this.transport = transport;
@@ -70,9 +71,8 @@ final class HttpConnection implements Closeable {
   Response exchange(
       String method, String target, String accept, String registryAuth, byte @Nullable [] json)
       throws IOException {
-    StringBuilder head = new StringBuilder(200);
-    head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: skein");
-    head.append("\r\nUser-Agent: skein\r\nAccept: ").append(accept).append("\r\n");
+    upload = null;
+    StringBuilder head = head(method, target, accept);
     if (!registryAuth.isEmpty()) {
       head.append("X-Registry-Auth: ").append(registryAuth).append("\r\n");
     }
@@ -93,6 +93,38 @@ final class HttpConnection implements Closeable {
     out.write(bytes);
     out.flush();
     return readHead(method);
+  }
+
+  /// As the other method, with a body of any size.
+  Response exchange(String method, String target, String accept, EngineClient.Content content)
+      throws IOException {
+    StringBuilder head = head(method, target, accept);
+    head.append("Content-Type: application/octet-stream\r\nTransfer-Encoding: chunked\r\n\r\n");
+    out.write(head.toString().getBytes(StandardCharsets.ISO_8859_1));
+    ChunkedOutputStream body = new ChunkedOutputStream(out);
+    upload = body;
+    try {
+      content.writeTo(body);
+      body.finish();
+    } catch (IOException e) {
+      // The daemon may have refused after the first bytes; its answer says why.
+      if (!body.isBroken()) {
+        throw e;
+      }
+    }
+    return readHead(method);
+  }
+
+  /// Changes while a body is being sent; for any thread.
+  long progress() {
+    ChunkedOutputStream body = upload;
+    return body == null ? 0 : body.chunks();
+  }
+
+  private static StringBuilder head(String method, String target, String accept) {
+    StringBuilder head = new StringBuilder(200);
+    head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: skein");
+    return head.append("\r\nUser-Agent: skein\r\nAccept: ").append(accept).append("\r\n");
   }
 
   private Response readHead(String method) throws IOException {

@@ -5,7 +5,7 @@ import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.train.CannedDaemon;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
-import dev.skein.cli.value.CommandWords;
+import dev.skein.model.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -3,6 +3,7 @@ package dev.skein.cli.value;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.CommandWords;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TextFile;
 import java.io.IOException;

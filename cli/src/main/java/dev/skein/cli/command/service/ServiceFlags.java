@@ -1,10 +1,10 @@
 package dev.skein.cli.command.service;
 
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.value.CommandWords;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.cli.value.Quantity;
+import dev.skein.model.CommandWords;
 import dev.skein.model.RuntimeKind;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package dev.skein.cli.value;
+package dev.skein.model;
 
 import java.util.ArrayList;
 import java.util.List;

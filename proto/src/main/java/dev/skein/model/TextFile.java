@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_32LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -40,7 +41,16 @@ public final class TextFile {
 
   /// As [#read(Path)], with another limit.
   public static String read(Path file, int bytesMax) throws IOException {
-    var bytes = ByteBuffer.wrap(bytes(file, bytesMax));
+    return decoded(bytes(file, bytesMax), file.toString());
+  }
+
+  /// As [#read(Path)], for a stream such as standard input, which errors call `name`.
+  public static String read(InputStream in, String name) throws IOException {
+    return decoded(limited(in.readNBytes(BYTES_MAX + 1), name, BYTES_MAX), name);
+  }
+
+  private static String decoded(byte[] unmarked, String file) throws IOException {
+    var bytes = ByteBuffer.wrap(unmarked);
     var chars = CharBuffer.allocate(bytes.remaining());
     var result = UTF_8.newDecoder().decode(bytes, chars, true);
     var text = chars.flip().toString().replace("\r\n", "\n").replace('\r', '\n');
@@ -58,7 +68,10 @@ public final class TextFile {
 
   /// The [unmarked][#unmarked] content of a file that may also be binary, such as a certificate.
   public static byte[] bytes(Path file, int bytesMax) throws IOException {
-    var bytes = firstBytes(file, bytesMax + 1);
+    return limited(firstBytes(file, bytesMax + 1), file.toString(), bytesMax);
+  }
+
+  private static byte[] limited(byte[] bytes, String file, int bytesMax) throws IOException {
     if (bytes.length > bytesMax) {
       throw new IOException("%s is longer than %d bytes".formatted(file, bytesMax));
     }

@@ -3,7 +3,9 @@ package dev.skein.cli.yaml;
 import dev.skein.model.TextFile;
 import dev.skein.model.UserText;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
@@ -50,6 +52,15 @@ public final class YamlDocument {
 
   /// The root of the text's only document; null if it has nothing but comments.
   public static @Nullable Node parse(String text) throws InvalidException {
+    var documents = parseAll(text);
+    if (documents.size() > 1) {
+      throw new InvalidException(line(documents.get(1)), "a second document begins: keep only one");
+    }
+    return documents.isEmpty() ? null : documents.getFirst();
+  }
+
+  /// The roots of all documents that have more than comments. The limits hold for all together.
+  public static List<Node> parseAll(String text) throws InvalidException {
     var settings =
         LoadSettings.builder()
             .setSchema(new CoreSchema())
@@ -59,17 +70,13 @@ public final class YamlDocument {
             .build();
     try {
       checkLimits(new Parse(settings).parseString(text));
-      Node root = null;
+      var roots = new ArrayList<Node>();
       for (var document : new Compose(settings).composeAllFromString(text)) {
-        if (document instanceof ScalarNode scalar && scalar.getValue().isEmpty()) {
-          continue;
+        if (!(document instanceof ScalarNode scalar && scalar.getValue().isEmpty())) {
+          roots.add(document);
         }
-        if (root != null) {
-          throw new InvalidException(line(document), "a second document begins: keep only one");
-        }
-        root = document;
       }
-      return root;
+      return roots;
     } catch (MarkedYamlEngineException e) {
       throw new InvalidException(line(e.getProblemMark()), "this is not YAML: " + e.getProblem());
     } catch (ReaderException e) {

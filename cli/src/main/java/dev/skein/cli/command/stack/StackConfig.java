@@ -1,25 +1,75 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.compose.read.ProjectPrinter;
+import dev.skein.cli.compose.read.Selection;
+import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
 import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
 
 /// `skein stack config`
 final class StackConfig {
+  private static final List<String> SECTIONS = List.of("services", "networks", "volumes");
+
   private StackConfig() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS]", "Check a Compose project.")
+    return Leaf.of(
+            "[OPTIONS] [SERVICE...]",
+            "Print a Compose project with its files merged and its variables replaced, or only"
+                + " some services and their dependencies. This needs no daemon.")
         .flags(ComposeFlags.FLAGS)
-        .examples("skein stack config")
-        .does(
-            (context, arguments) -> {
-              var problems = new Problems();
-              ComposeFiles.load(ComposeFlags.options(context, arguments, "", List.of()), problems);
-              ComposeFlags.report(context, problems);
-              return ExitCode.SUCCESS;
-            });
+        .flags(
+            Flag.string("name", "string", "The stack's name").byDefault("the project's name"),
+            Flag.choice("format", "The format of the output", "yaml", "json").byDefault("yaml"),
+            Flag.bool("skip-interpolation", "Leave variables and env_file as they are written"),
+            Flag.bool("services", "Print only the names of the services"),
+            Flag.bool("networks", "Print only the names of the networks"),
+            Flag.bool("volumes", "Print only the names of the volumes"),
+            Flag.bool("quiet", 'q', "Only check the files"))
+        .examples(
+            "skein stack config",
+            "skein stack config -c compose.yaml -c production.yaml --format json")
+        .does(StackConfig::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments) throws FailureException {
+    var options =
+        ComposeFlags.options(
+            context, arguments, arguments.text("name", ""), arguments.positional());
+    var problems = new Problems();
+    var loaded = ComposeFiles.load(options, problems);
+    ComposeFlags.report(context, problems);
+    if (!arguments.is("quiet")) {
+      print(context, arguments, Selection.of(Objects.requireNonNull(loaded), options.services()));
+    }
+    return ExitCode.SUCCESS;
+  }
+
+  private static void print(CommandContext context, Arguments arguments, Project project) {
+    var sections = SECTIONS.stream().filter(arguments::is).toList();
+    for (var section : sections) {
+      if (project.root().entries().get(section) instanceof Value.Mapping named) {
+        new TreeSet<>(named.entries().keySet()).forEach(context::println);
+      }
+    }
+    if (sections.isEmpty()) {
+      var interpolated = !arguments.is("skip-interpolation");
+      context
+          .out()
+          .print(
+              arguments.text("format", "").equals("json")
+                  ? ProjectPrinter.json(project, interpolated)
+                  : ProjectPrinter.yaml(project, interpolated));
+    }
   }
 }

@@ -1,17 +1,228 @@
 package dev.skein.cli.compose.read;
 
+import static dev.skein.cli.compose.read.Values.text;
+
 import dev.skein.cli.compose.model.Place;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.framework.Failures;
+import dev.skein.model.LetterCase;
+import dev.skein.model.TextFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.nodes.Tag;
 
-/// Reads a project.
+/// Reads a project: finds its files, its variables and its name, as Compose does.
 public final class ComposeFiles {
-  private ComposeFiles() {}
+  private static final List<String> NAMES =
+      List.of("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml");
+  private static final List<String> OVERRIDES =
+      List.of(
+          "compose.override.yml",
+          "compose.override.yaml",
+          "docker-compose.override.yml",
+          "docker-compose.override.yaml");
 
-  /// The project without its invalid values; null if nothing useful can be read.
+  /// Stands for `-`, standard input.
+  private static final Path INPUT = Path.of("/dev/stdin");
+
+  private final ComposeOptions options;
+  private final Reading reading;
+  private final Map<String, String> variables;
+
+  private ComposeFiles(ComposeOptions options, Problems problems) {
+    this.options = options;
+    reading = new Reading(options, problems);
+    variables = new HashMap<>(options.environment());
+    variables.putIfAbsent("PWD", options.workingDirectory().toString());
+  }
+
+  /// The project without its invalid values; null if nothing useful can be read. Either way,
+  /// `problems` has the errors.
   public static @Nullable Project load(ComposeOptions options, Problems problems) {
-    problems.error(new Place(options.workingDirectory().toString(), 0), "", "can't be read yet");
-    return null;
+    try {
+      return new ComposeFiles(options, problems).load();
+    } catch (Reading.LimitException e) {
+      return null;
+    } catch (InvalidPathException e) {
+      problems.error(new Place(e.getInput(), 0), "", "is not a path: " + e.getReason());
+      return null;
+    }
+  }
+
+  private @Nullable Project load() {
+    var envFiles =
+        options.envFiles().isEmpty() ? listed("COMPOSE_ENV_FILES", ",") : options.envFiles();
+    var files = paths(options.files());
+    // A first .env may name the files, and so lead to a directory with a second one.
+    var start = directory(files);
+    readVariables(envFiles.isEmpty() ? dotEnv(start) : paths(envFiles));
+    if (files.isEmpty()) {
+      var separator = variables.getOrDefault("COMPOSE_PATH_SEPARATOR", "");
+      files = paths(listed("COMPOSE_FILE", separator.isEmpty() ? ":" : separator));
+    }
+    if (files.isEmpty()) {
+      files = search(start);
+    }
+    var directory = directory(files);
+    if (envFiles.isEmpty() && !directory.equals(start)) {
+      readVariables(dotEnv(directory));
+    }
+    var sources = new ArrayList<Assembly.Source>();
+    for (var file : files) {
+      var source = source(file);
+      if (source != null) {
+        sources.add(source);
+      }
+    }
+    if (sources.isEmpty() || sources.size() < files.size()) {
+      return null;
+    }
+    var name = name(sources, directory);
+    variables.put("COMPOSE_PROJECT_NAME", name);
+    var root = new Assembly(reading, directory, variables, List.of()).of(sources);
+    var profiles =
+        options.profiles().isEmpty() ? listed("COMPOSE_PROFILES", ",") : options.profiles();
+    var finished = new Resolution(reading, root, variables).finish(name, profiles);
+    reading.includedVariables.forEach(variables::putIfAbsent);
+    return new Project(name, directory, finished, Collections.unmodifiableMap(variables));
+  }
+
+  private List<String> listed(String variable, String separator) {
+    var all = new ArrayList<String>();
+    for (var part : variables.getOrDefault(variable, "").split(Pattern.quote(separator), 0)) {
+      if (!part.isBlank()) {
+        all.add(part.strip());
+      }
+    }
+    return all;
+  }
+
+  private List<Path> paths(List<String> names) {
+    var paths = new ArrayList<Path>();
+    for (var name : names) {
+      paths.add(name.equals("-") ? INPUT : options.workingDirectory().resolve(name).normalize());
+    }
+    return paths;
+  }
+
+  private Path directory(List<Path> files) {
+    if (!options.projectDirectory().isEmpty()) {
+      return options.workingDirectory().resolve(options.projectDirectory()).normalize();
+    }
+    for (var file : files) {
+      var parent = file.getParent();
+      if (parent != null && !Reading.isDescriptor(file)) {
+        return parent;
+      }
+    }
+    return options.workingDirectory();
+  }
+
+  /// A directory named `.env` is Python's.
+  private List<Path> dotEnv(Path directory) {
+    var file = directory.resolve(".env");
+    var disabled = variables.getOrDefault("COMPOSE_DISABLE_ENV_FILE", "").matches("(?i)1|true");
+    return disabled || !Files.exists(file) || Files.isDirectory(file) ? List.of() : List.of(file);
+  }
+
+  /// Later files win over earlier files, and the environment over all.
+  private void readVariables(List<Path> files) {
+    var found = new LinkedHashMap<String, Value>();
+    for (var file : files) {
+      EnvFile.read(reading, file, null, "", false, variables::get, found);
+    }
+    found.forEach((name, value) -> variables.putIfAbsent(name, text(value)));
+  }
+
+  private List<Path> search(Path start) {
+    for (var directory = start; directory != null; directory = directory.getParent()) {
+      var files = first(directory, NAMES);
+      if (!files.isEmpty()) {
+        files.addAll(first(directory, OVERRIDES));
+        return files;
+      }
+    }
+    reading.error(
+        reading.place(start),
+        "",
+        "no compose.yaml or docker-compose.yml is here or above: name a file with -c");
+    return List.of();
+  }
+
+  /// The first of these files that exists, if any.
+  private List<Path> first(Path directory, List<String> names) {
+    var found = new ArrayList<Path>();
+    for (var name : names) {
+      var file = directory.resolve(name);
+      if (Files.exists(file) && found.isEmpty()) {
+        found.add(file);
+      } else if (Files.exists(file)) {
+        reading.warn(
+            reading.place(file), "", "is ignored beside " + found.getFirst().getFileName());
+      }
+    }
+    return found;
+  }
+
+  private Assembly.@Nullable Source source(Path file) {
+    if (!file.equals(INPUT)) {
+      var text = reading.read(file, null, "");
+      return Assembly.Source.parse(reading, file, reading.place(file).file(), text);
+    }
+    try {
+      var text = TextFile.read(System.in, "the text");
+      return Assembly.Source.parse(reading, file, "standard input", text);
+    } catch (IOException e) {
+      reading.error(new Place("standard input", 0), "", Failures.message(e));
+      return null;
+    }
+  }
+
+  private String name(List<Assembly.Source> sources, Path directory) {
+    var given =
+        options.name().isEmpty()
+            ? variables.getOrDefault("COMPOSE_PROJECT_NAME", "")
+            : options.name();
+    if (!given.isEmpty()) {
+      return given;
+    }
+    var name =
+        normalized(
+            String.valueOf(Objects.requireNonNullElse(directory.getFileName(), Path.of(""))));
+    for (var source : sources) {
+      var written = source.topLevel("name");
+      if (written != null && !written.getTag().equals(Tag.NULL)) {
+        try {
+          var own = normalized(Interpolation.of(written.getValue(), variables::get, _ -> {}));
+          name = own.isEmpty() ? name : own;
+        } catch (IllegalArgumentException e) {
+          // The error is reported when the whole file is read.
+        }
+      }
+    }
+    if (name.isEmpty()) {
+      reading.error(
+          new Place(sources.getFirst().shown(), 0),
+          "name",
+          "the directory's name has no letter or digit: add \"name: NAME\" to the file");
+    }
+    return name;
+  }
+
+  private static String normalized(String name) {
+    return LetterCase.lower(name).replaceAll("[^a-z0-9_-]+", "").replaceFirst("^[_-]+", "");
   }
 }

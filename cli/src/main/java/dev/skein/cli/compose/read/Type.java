@@ -1,6 +1,7 @@
 package dev.skein.cli.compose.read;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// @param element the type of the values in a list or a map
 /// @param fields the keys of a record
 record Type(String name, Kind kind, @Nullable Type element, Map<String, Field> fields) {
-  static final Type ANY = new Type("any", Kind.ANY, null, Map.of());
+  static final Type ANY = of(Kind.ANY);
 
   enum Kind {
     TEXT,
@@ -48,6 +49,11 @@ record Type(String name, Kind kind, @Nullable Type element, Map<String, Field> f
   /// @param printsZero whether false, 0 or an empty value is printed
   /// @param fallback the default; "" for none
   record Field(Type type, boolean required, boolean printsZero, String fallback) {}
+
+  /// The type of a single value.
+  static Type of(Kind kind) {
+    return new Type(kind.name().toLowerCase(Locale.ROOT), kind, null, Map.of());
+  }
 
   /// The type of a list's items.
   Type item() {

@@ -1,0 +1,394 @@
+package dev.skein.cli.compose.read;
+
+import static dev.skein.cli.compose.read.Values.child;
+import static dev.skein.cli.compose.read.Values.entries;
+import static dev.skein.cli.compose.read.Values.items;
+import static dev.skein.cli.compose.read.Values.put;
+import static dev.skein.cli.compose.read.Values.text;
+
+import dev.skein.cli.compose.model.Place;
+import dev.skein.cli.compose.model.Project;
+import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.Value.Empty;
+import dev.skein.cli.compose.model.Value.Mapping;
+import dev.skein.cli.compose.model.Value.Scalar;
+import dev.skein.cli.compose.model.Value.Sequence;
+import dev.skein.cli.compose.read.Type.Kind;
+import dev.skein.cli.yaml.YamlDocument;
+import java.math.BigInteger;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+import org.snakeyaml.engine.v2.nodes.Tag;
+
+/// Turns the YAML of one file into checked values in their long forms. A value with an error is
+/// left out, and so is an item of a list with any error in it.
+final class FileReader {
+  /// Says in a printed file that a bind's absolute source was written as a relative path.
+  static final String PRINTED_RELATIVE = "x-relative";
+
+  private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9._-]+");
+
+  /// The maps of a project's named things.
+  private static final Set<String> NAMED = Set.of("service", "volume", "secret", "config");
+
+  /// `extra_hosts` as a mapping.
+  private static final Type ADDRESSES =
+      new Type("addresses", Kind.MAP, ComposeSchema.SERVICE.child("dns"), Map.of());
+
+  private final Reading reading;
+  private final String file;
+  private final Path directory;
+  private final Map<String, String> variables;
+
+  /// @param directory the base of relative paths
+  FileReader(Reading reading, String file, Path directory, Map<String, String> variables) {
+    this.reading = reading;
+    this.file = file;
+    this.directory = directory;
+    this.variables = variables;
+  }
+
+  Mapping read(Node root) {
+    var place = place(root);
+    var value = value(root, ComposeSchema.FILE, "", place);
+    return value instanceof Mapping mapping ? mapping : Values.mapping(place);
+  }
+
+  private Place place(Node node) {
+    return new Place(file, YamlDocument.line(node));
+  }
+
+  private @Nullable Value value(Node node, Type type, String key, Place place) {
+    var tag = node.getTag().getValue();
+    if (tag.equals("!reset")) {
+      return reading.replacing(new Empty(place));
+    }
+    if (tag.startsWith("!") && !tag.equals("!override")) {
+      reading.warn(place, key, "YAML reads " + tag + " as a tag: put the value in quotes");
+    }
+    reading.spend(place, 0);
+    var value =
+        switch (node) {
+          case MappingNode mapping -> mapping(mapping, type, key, place);
+          case SequenceNode sequence -> sequence(sequence, type, key, place);
+          case ScalarNode scalar -> scalar(scalar, type, key, place);
+          default -> throw new IllegalStateException("a node of " + node.getClass());
+        };
+    return value != null && tag.equals("!override") ? reading.replacing(value) : value;
+  }
+
+  private @Nullable Value scalar(ScalarNode node, Type type, String key, Place place) {
+    var written = node.getValue();
+    if (node.isPlain() && List.of("", "~", "null", "Null", "NULL").contains(written)) {
+      return node.getTag().equals(Tag.STR)
+          ? typed(written, written, type, key, place)
+          : new Empty(place);
+    }
+    var kind = type.kind();
+    var bare = node.isPlain() && (!node.getTag().equals(Tag.STR) || written.contains("_"));
+    var isText = kind == Kind.TEXT || kind == Kind.PATH || type.element() != null;
+    var respelled = bare && !isText ? Scalars.respelled(written) : written;
+    if (kind == Kind.VALUE && !respelled.equalsIgnoreCase(written)) {
+      reading.warn(place, key, "YAML changes the spelling of this number: put it in quotes");
+    }
+    if (kind == Kind.MODE && bare && Scalars.isNumber(respelled) && !respelled.contains(".")) {
+      // Only a mode in quotes is octal without a leading zero.
+      respelled = new BigInteger(respelled).toString(8);
+    }
+    var text = interpolated(respelled, key, place);
+    return text == null ? null : typed(text, written, type, key, place);
+  }
+
+  private @Nullable String interpolated(String written, String key, Place place) {
+    try {
+      var text =
+          reading.options.skipInterpolation()
+              ? written
+              : Interpolation.of(written, variables::get, name -> reading.unset(place, key, name));
+      reading.spend(place, text.length());
+      return text;
+    } catch (IllegalArgumentException e) {
+      reading.error(place, key, String.valueOf(e.getMessage()));
+      return null;
+    }
+  }
+
+  /// @param written the text before its variables were replaced, which errors may quote
+  private @Nullable Value typed(String text, String written, Type type, String key, Place place) {
+    var mainKey = ShortForms.mainKey(type);
+    if (mainKey != null || ShortForms.isSingle(type)) {
+      var part = typed(text, written, type.child(mainKey == null ? "" : mainKey), key, place);
+      if (part == null) {
+        return null;
+      }
+      return mainKey == null
+          ? new Sequence(place, text.isEmpty() ? List.of() : List.of(part))
+          : new Mapping(place, new LinkedHashMap<>(Map.of(mainKey, part)));
+    }
+    if (reading.options.skipInterpolation() && text.contains("$")) {
+      return new Scalar(place, text);
+    }
+    try {
+      var expanded = ShortForms.expanded(type, text, place);
+      if (expanded != null) {
+        reading.spend(expanded);
+        return expanded instanceof Mapping record ? finished(record, type, key) : expanded;
+      }
+      var kind = type.kind();
+      var isPath = kind == Kind.PATH || (kind == Kind.CONTEXT && !Scalars.isRemote(text));
+      return new Scalar(place, isPath ? path(text) : Scalars.checked(type, text));
+    } catch (IllegalArgumentException e) {
+      // Where a mapping belongs, the text may be NAME=secret.
+      var what =
+          type.kind() == Kind.MAP || type.name().equals("command")
+              ? "this text"
+              : Reading.quoted(written);
+      var empty = text.isEmpty() && !written.isEmpty();
+      reading.error(place, key, what + (empty ? " is empty: " : " is invalid: ") + e.getMessage());
+      return null;
+    }
+  }
+
+  private String path(String text) {
+    return Scalars.path(text, directory, variables);
+  }
+
+  private @Nullable Value sequence(SequenceNode node, Type type, String key, Place place) {
+    var listed = ShortForms.isListed(type);
+    if (!listed && type.kind() != Kind.LIST && type.kind() != Kind.ANY) {
+      reading.error(place, key, "is a list: write " + Scalars.expected(type));
+      return null;
+    }
+    var itemType = listed ? Type.of(Kind.TEXT) : type.item();
+    var items = new ArrayList<Value>();
+    var map = Values.mapping(place);
+    var index = 0;
+    for (var itemNode : node.getValue()) {
+      var itemKey = key + "[" + index++ + "]";
+      var errors = reading.errors();
+      var item = value(itemNode, itemType, itemKey, place(itemNode));
+      if (item == null
+          || reading.errors() > errors
+          || (item instanceof Empty && reading.replaces(item))) {
+        continue;
+      }
+      if (item instanceof Empty && type.kind() != Kind.ANY) {
+        reading.error(item.place(), itemKey, "is empty: write a value, or remove the item");
+      } else if (listed) {
+        addListed(item, type, itemKey, map);
+      } else if (type.name().equals("hosts")) {
+        items.addAll(hosts(text(item), itemKey, item.place()));
+      } else if (item instanceof Sequence ports && itemType.name().equals("port")) {
+        items.addAll(ports.items());
+      } else if (!(type.name().equals("texts") && text(item).isEmpty())) {
+        items.add(item);
+      }
+    }
+    return listed ? map : Merge.unique(reading, type, items, key, place, true);
+  }
+
+  /// Adds `NAME` or `NAME=value` to a map.
+  private void addListed(Value item, Type type, String key, Mapping map) {
+    var place = item.place();
+    var parts = text(item).split("=", type.item().kind() == Kind.RECORD ? 1 : 2);
+    Value value = new Empty(place);
+    if (parts[0].isEmpty()) {
+      reading.warn(place, key, "has no name, and is ignored");
+      return;
+    } else if (parts.length == 2) {
+      value = typed(parts[1], parts[0], type.item(), key, place);
+    } else if (type.name().equals("dependencies")) {
+      value = Values.mapping(place, "condition", "service_started", "required", "true");
+    }
+    if (value != null) {
+      map.entries().put(parts[0], entry(parts[0], value, type));
+    }
+  }
+
+  /// A map's value, with what null means in that map.
+  private Value entry(String name, Value value, Type type) {
+    if (!(value instanceof Empty) || reading.replaces(value)) {
+      return value;
+    }
+    var place = value.place();
+    return switch (type.name()) {
+      case "variables" ->
+          variables.containsKey(name) && !reading.options.skipInterpolation()
+              ? spent(new Scalar(place, variables.get(name)))
+              : value;
+      case "pairs", "options" -> new Scalar(place, "");
+      case "attachments", "uses" -> value;
+      default -> type.item().kind() == Kind.RECORD ? Values.mapping(place) : value;
+    };
+  }
+
+  private Value spent(Value value) {
+    reading.spend(value);
+    return value;
+  }
+
+  private List<Value> hosts(String text, String key, Place place) {
+    try {
+      return reading.options.skipInterpolation() && text.contains("$")
+          ? List.of(new Scalar(place, text))
+          : items(spent(ShortForms.hosts(text, place)));
+    } catch (IllegalArgumentException e) {
+      reading.error(place, key, String.valueOf(e.getMessage()));
+      return List.of();
+    }
+  }
+
+  private @Nullable Value mapping(MappingNode node, Type type, String key, Place place) {
+    if (type.name().equals("hosts")) {
+      var hosts = new ArrayList<Value>();
+      var byName = mapping(node, ADDRESSES, key, place);
+      for (var host : new TreeMap<>(entries(byName)).entrySet()) {
+        for (var address : items(host.getValue())) {
+          hosts.addAll(hosts(host.getKey() + "=" + text(address), key, address.place()));
+        }
+      }
+      return new Sequence(place, hosts);
+    }
+    if (!List.of(Kind.MAP, Kind.RECORD, Kind.ANY).contains(type.kind())) {
+      reading.error(place, key, "is a mapping: write " + Scalars.expected(type));
+      return null;
+    }
+    var mapping = Values.mapping(place);
+    var lines = new HashMap<String, Integer>();
+    for (var tuple : node.getValue()) {
+      var at = place(tuple.getKeyNode());
+      if (!(tuple.getKeyNode() instanceof ScalarNode keyNode)) {
+        reading.error(at, key, "has a key that is no text: put a value with {{ in quotes");
+        continue;
+      }
+      var name = keyNode.getValue();
+      var below = Values.below(key, name);
+      reading.spend(at, below.length());
+      var first = lines.putIfAbsent(name, at.line());
+      if (first != null) {
+        reading.error(at, below, "is on line " + first + " already: keep one of the two");
+      } else {
+        add(name, tuple.getValueNode(), type, below, at, mapping);
+      }
+    }
+    return finished(mapping, type, key);
+  }
+
+  private void add(String name, Node node, Type type, String key, Place place, Mapping mapping) {
+    if (type.name().equals("service") && name.equals("cgroupns_mode")) {
+      // The name in files of version 3.
+      name = "cgroup";
+    }
+    var isRecord = type.kind() == Kind.RECORD;
+    if (isRecord && !name.startsWith("x-") && !type.fields().containsKey(name)) {
+      unknown(name, type, key, place);
+      return;
+    }
+    if (NAMED.contains(type.item().name()) && !NAME.matcher(name).matches()) {
+      reading.error(place, key, "write a name of letters, digits, _, . and -");
+    }
+    var value = value(node, type.child(name), key, place);
+    if (value == null) {
+      return;
+    }
+    // Null restores the image's command, and otherwise says nothing.
+    if (isRecord && value instanceof Empty && !reading.replaces(value)) {
+      if (!type.child(name).name().equals("command")) {
+        return;
+      }
+      reading.replacing(value);
+    }
+    mapping.entries().put(name, isRecord ? value : entry(name, value, type));
+  }
+
+  private void unknown(String name, Type type, String key, Place place) {
+    var otherwise = "remove it, or begin it with x-";
+    if (type.name().equals("file")) {
+      otherwise = "a service belongs below \"services:\", and an extension begins with x-";
+    }
+    var advice = reading.advice(place, name, type.fields().keySet(), otherwise);
+    for (var other : List.of(ComposeSchema.SERVICE.child("deploy"), ComposeSchema.SERVICE)) {
+      if (advice.equals(otherwise) && other.fields().containsKey(name)) {
+        advice =
+            "it belongs directly below "
+                + (other.name().equals("deploy") ? "\"deploy:\"" : "a service");
+      }
+    }
+    if (List.of("build", "grant", "bind", "copy", "tmpfs").contains(type.name())) {
+      reading.tolerate(place, key, "unknown key: " + advice);
+    } else {
+      reading.error(place, key, "unknown key: " + advice);
+    }
+  }
+
+  /// Applies the rules that concern several keys of a record.
+  private @Nullable Value finished(Mapping record, Type type, String key) {
+    try {
+      switch (type.name()) {
+        case "mount" -> finishMount(record, key);
+        case "port" -> {
+          if (child(record, "host_ip") != null && !text(record, "host_ip").contains("$")) {
+            put(record, "host_ip", ShortForms.address(text(record, "host_ip")));
+          }
+        }
+        case "network", "volume", "secret", "config" -> finishResource(record);
+        default -> {}
+      }
+      return record;
+    } catch (IllegalArgumentException e) {
+      reading.error(record.place(), key, String.valueOf(e.getMessage()));
+      return null;
+    }
+  }
+
+  private void finishMount(Mapping mount, String key) {
+    if (mount.entries().remove(ShortForms.UNKNOWN_OPTION) != null) {
+      reading.warn(mount.place(), key, "an unknown option is ignored: write ro, rw, z or nocopy");
+    }
+    var target = text(mount, "target");
+    if (target.startsWith("/")) {
+      put(mount, "target", Scalars.cleaned(target));
+    }
+    var source = text(mount, "source");
+    var printedRelative = mount.entries().remove(PRINTED_RELATIVE);
+    if (!text(mount, "type").equals("bind")
+        || (reading.options.skipInterpolation() && source.contains("$"))) {
+      return;
+    }
+    if (source.isEmpty()) {
+      throw new IllegalArgumentException("a bind needs a source: write its path");
+    }
+    put(mount, "source", path(source));
+    if (!Scalars.isAbsolute(source) || text(printedRelative).equals("true")) {
+      put(mount, Project.RELATIVE, "true");
+    }
+  }
+
+  private void finishResource(Mapping resource) {
+    if (child(resource, "external") instanceof Mapping external) {
+      var name = external.entries().get("name");
+      var other = name == null ? null : resource.entries().put("name", name);
+      if (other != null && !text(other).equals(text(name))) {
+        throw new IllegalArgumentException("name and external.name differ: write only name");
+      }
+      put(resource, "external", "true");
+    }
+    var options = child(resource, "driver_opts");
+    var device = text(options, "device");
+    if (options != null && text(options, "o").equals("bind") && device.matches("[.~].*")) {
+      put(options, "device", path(device));
+    }
+  }
+}

@@ -1,0 +1,110 @@
+package dev.skein.cli.compose.read;
+
+import static dev.skein.cli.compose.read.Values.child;
+import static dev.skein.cli.compose.read.Values.entries;
+import static dev.skein.cli.compose.read.Values.items;
+import static dev.skein.cli.compose.read.Values.text;
+
+import dev.skein.cli.compose.model.Place;
+import dev.skein.cli.compose.model.Value;
+import dev.skein.cli.compose.model.Value.Empty;
+import dev.skein.cli.compose.model.Value.Mapping;
+import dev.skein.cli.compose.model.Value.Scalar;
+import dev.skein.cli.compose.model.Value.Sequence;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Lays one value over another, as a later file or an extending service does.
+///
+/// A value with `!reset` or `!override` stays in the result, so that it also replaces what comes
+/// before both values.
+final class Merge {
+  private Merge() {}
+
+  static Value of(Reading reading, Type type, @Nullable Value base, Value over) {
+    if (base == null || reading.replaces(over) || isReplaced(type, base, over)) {
+      return over;
+    }
+    Value merged;
+    if (base instanceof Mapping first && over instanceof Mapping second) {
+      var entries = new LinkedHashMap<>(first.entries());
+      for (var entry : second.entries().entrySet()) {
+        var name = entry.getKey();
+        var earlier = entries.get(name);
+        var keeps = entry.getValue() instanceof Empty && !reading.replaces(entry.getValue());
+        if (earlier == null || !keeps || type.name().equals("variables")) {
+          entries.put(name, of(reading, type.child(name), earlier, entry.getValue()));
+        }
+      }
+      reading.spend(over.place(), entries.size());
+      merged = new Mapping(base.place(), entries);
+    } else if (base instanceof Sequence first && over instanceof Sequence second) {
+      var items = new ArrayList<>(first.items());
+      items.addAll(second.items());
+      reading.spend(over.place(), (long) Reading.VALUE_SIZE * items.size());
+      merged = unique(reading, type, items, "", base.place(), false);
+    } else {
+      return over;
+    }
+    return reading.replaces(base) ? reading.replacing(merged) : merged;
+  }
+
+  private static boolean isReplaced(Type type, Value base, Value over) {
+    return switch (type.name()) {
+      case "command", "test", "ulimit" -> true;
+      // One driver's options mean nothing to another.
+      case "logging" ->
+          child(base, "driver") != null
+              && child(over, "driver") != null
+              && !text(base, "driver").equals(text(over, "driver"));
+      default -> false;
+    };
+  }
+
+  /// A list in which a later item takes the place of an earlier one for the same thing.
+  ///
+  /// @param oneFile whether all items are from one list, where that is rarely meant
+  static Sequence unique(
+      Reading reading, Type list, List<Value> items, String key, Place place, boolean oneFile) {
+    var unique = new LinkedHashMap<Object, Value>();
+    for (var item : items) {
+      var identity = Objects.<Object>requireNonNullElse(identity(list, item), unique.size());
+      var earlier = unique.get(identity);
+      if (oneFile && earlier != null && !text(earlier, "source").equals(text(item, "source"))) {
+        var other = earlier.place().line();
+        reading.warn(
+            item.place(), key, "replaces the item on line " + other + ", of the same target");
+      }
+      var isPool = list.item().name().equals("pool");
+      unique.put(identity, isPool ? of(reading, list.item(), earlier, item) : item);
+    }
+    return new Sequence(place, List.copyOf(unique.values()));
+  }
+
+  /// What an item is about; null if the list may repeat its items.
+  private static @Nullable String identity(Type list, Value item) {
+    if (item instanceof Scalar scalar) {
+      var repeats = List.of("command", "test", "[text]", "any").contains(list.name());
+      return repeats ? null : scalar.text();
+    }
+    var target = text(item, "target");
+    return switch (list.item().name()) {
+      case "mount", "device" -> target.isEmpty() ? null : target;
+      case "grant" ->
+          (target.isEmpty() ? text(item, "source") : target).replaceFirst("^/(run/secrets/)?", "");
+      case "env_file" -> text(item, "path");
+      case "pool" -> text(item, "subnet");
+      case "port" ->
+          String.join(
+              " ",
+              text(item, "host_ip").replaceFirst("^0\\.0\\.0\\.0$", ""),
+              text(item, "published"),
+              target,
+              text(item, "protocol").replace("tcp", ""));
+      default -> null;
+    };
+  }
+}

@@ -3,15 +3,24 @@ package dev.skein.node.support;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
+import dev.skein.proto.v1.HolderState;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Pong;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.NoRouteToHostException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -123,5 +132,25 @@ class ChecksTest {
     } finally {
       disk.complete("");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0,has no copy", "1,'has only one copy, on n1'", "2,each has two copies"})
+  void anImageNeedsTwoCopiesOnNodesThatAreUp(int up, String expected) {
+    var changes = new ArrayList<Change>();
+    var image = Image.newBuilder().setId("sha256:1").addTags("docker.io/library/web:1");
+    for (var n = 1; n <= 2; n++) {
+      var node = Node.newBuilder().setId("n" + n);
+      node.getDescriptionBuilder().setHostname("n" + n);
+      node.getStatusBuilder()
+          .setState(n <= up ? NodeState.NODE_STATE_READY : NodeState.NODE_STATE_DOWN);
+      changes.add(ChangeSets.create(node.build()));
+      image.addHoldersBuilder().setNodeId("n" + n).setState(HolderState.HOLDER_STATE_COMPLETE);
+    }
+    changes.add(ChangeSets.create(Kinds.IMAGE, image.build()));
+    var state = ClusterState.empty().apply(1, List.of(ChangeSets.of(NOW, changes))).state();
+    var finding = ClusterChecks.images(state);
+    assertThat(finding.getDetail()).contains(expected);
+    assertThat(result(finding)).isEqualTo(up == 2 ? "ok" : "warning");
   }
 }

@@ -1,11 +1,13 @@
 package dev.skein.cli.command.image;
 
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.Times;
@@ -40,7 +42,10 @@ final class ClusterImageListing {
                 "PUSHED",
                 row -> Human.ago(Times.instant(row.image().getCreatedAt()), context.now()));
     StoredImageList all =
-        new TypedClient(client).get("/skein/v1/images", StoredImageList.getDefaultInstance());
+        ofNewDaemon(
+            () ->
+                new TypedClient(client)
+                    .get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     for (StoredImage image : all.getImagesList()) {
       for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
         if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {
@@ -49,6 +54,13 @@ final class ClusterImageListing {
       }
     }
     return Filters.print(context, arguments, listing);
+  }
+
+  /// The answer of a route that older daemons lack.
+  static <T> T ofNewDaemon(EngineClient.Change<T> request) throws IOException {
+    return ApiException.unlessMissing(request)
+        .orElseThrow(
+            () -> new FailureException("The daemon is too old for --cluster: upgrade it."));
   }
 
   private static String digest(StoredImage image, boolean full) {

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// One published port of one service with the replicas behind it.
@@ -18,13 +19,15 @@ import org.jspecify.annotations.Nullable;
 /// @param endpoints the replicas, each task at most once; at most [#ENDPOINTS_MAX]
 /// @param holdTime how long a client waits while no replica answers; null for the mesh's setting
 /// @param options how the port is served
+/// @param addresses the only ones at which the port answers; empty for all
 public record PublishedPort(
     String serviceId,
     int port,
     Protocol protocol,
     List<Endpoint> endpoints,
     @Nullable Duration holdTime,
-    PortOptions options) {
+    PortOptions options,
+    Set<InetAddress> addresses) {
   /// The largest port number.
   public static final int PORT_MAX = 65_535;
 
@@ -39,6 +42,7 @@ public record PublishedPort(
     Objects.requireNonNull(serviceId, "serviceId");
     Objects.requireNonNull(protocol, "protocol");
     endpoints = List.copyOf(endpoints);
+    addresses = Set.copyOf(addresses);
     if (port < 1 || port > PORT_MAX) {
       throw new IllegalArgumentException(
           "service %s publishes port %d; give one from 1 to %d"
@@ -64,6 +68,17 @@ public record PublishedPort(
     }
   }
 
+  /// A port on all addresses.
+  public PublishedPort(
+      String serviceId,
+      int port,
+      Protocol protocol,
+      List<Endpoint> endpoints,
+      @Nullable Duration holdTime,
+      PortOptions options) {
+    this(serviceId, port, protocol, endpoints, holdTime, options, Set.of());
+  }
+
   /// A port with the mesh's own hold time and no options.
   public PublishedPort(String serviceId, int port, Protocol protocol, List<Endpoint> endpoints) {
     this(serviceId, port, protocol, endpoints, null, PortOptions.getDefaultInstance());
@@ -71,7 +86,12 @@ public record PublishedPort(
 
   /// A copy with other options.
   public PublishedPort withOptions(PortOptions changed) {
-    return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, changed);
+    return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, changed, addresses);
+  }
+
+  /// A copy that answers only at these addresses.
+  public PublishedPort at(Set<InetAddress> only) {
+    return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, options, only);
   }
 
   /// The endpoints as a node uses them: under the local policy, those of other nodes only drain.

@@ -90,7 +90,9 @@ public final class HostTaskNetwork implements TaskNetwork {
               + (forwarded && isHost(port)
                   ? " from " + port.getHostAddr() + ":" + port.getPublishedPort()
                   : "");
-      if (!port.getHostAddr().isEmpty() && refusal(Protocol.PROTOCOL_TCP, place(port, 0)) != null) {
+      if (isHost(port)
+          && !port.getHostAddr().isEmpty()
+          && refusal(Protocol.PROTOCOL_TCP, place(port, 0)) != null) {
         throw new NetworkRejection(
             "cannot publish a port on " + port.getHostAddr() + ": this node has no such address");
       }
@@ -103,6 +105,9 @@ public final class HostTaskNetwork implements TaskNetwork {
                     : free(port.getProtocol(), taken);
         taken.add(number);
         given.put(target, port.toBuilder().setPublishedPort(number).build());
+      } else if (port.getHostAddr().isEmpty()) {
+        // Clients of every address come through this port of the node.
+        given.computeIfPresent(target, (_, shared) -> shared.toBuilder().clearHostAddr().build());
       }
     }
     attached.put(taskId, List.copyOf(given.values()));
@@ -153,7 +158,8 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   private static boolean shareAddress(PortConfig one, PortConfig other) {
-    return one.getHostAddr().isEmpty()
+    return !isHost(one)
+        || one.getHostAddr().isEmpty()
         || other.getHostAddr().isEmpty()
         || one.getHostAddr().equals(other.getHostAddr());
   }

@@ -12,12 +12,14 @@ import dev.skein.model.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.PortConfig;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.util.HexFormat;
 import java.util.List;
@@ -128,6 +130,30 @@ final class SecurityAsRootTest {
       assertThat(injects(other, 4097, victim, "0a000102")).as(other.toString()).isFalse();
     }
     await("a member's packet", () -> injects(member.own(), 4097, victim, "0a000102"));
+  }
+
+  @Test
+  void onlyMembersReachTheTaskBehindAPortWithAnAddress() throws IOException {
+    var host = hosts.host();
+    var member = hosts.host();
+    hosts.publish();
+    var confined = PortConfig.newBuilder().setTargetPort(80).setHostAddr("127.0.0.1").build();
+    var attached = host.attach("db", Mode.BRIDGE, List.of(), confined);
+    hosts.serve(attached, "db");
+    var port = attached.ports().getFirst().getPublishedPort();
+    assertThat(get(member.own(), host.address(), port)).isEqualTo("db " + member.address());
+    assertThat(get(host.own(), host.address(), port)).startsWith("db");
+    try (var socket = hosts.wire.call(() -> SocketChannel.open().socket())) {
+      assertThatThrownBy(() -> socket.connect(new InetSocketAddress(host.address(), port), 200))
+          .isInstanceOf(SocketTimeoutException.class);
+    }
+    // The same target is also published for everybody.
+    var both =
+        host.attach(
+            "web", Mode.BRIDGE, List.of(), confined, confined.toBuilder().clearHostAddr().build());
+    hosts.serve(both, "web");
+    assertThat(get(hosts.wire, host.address(), both.ports().getFirst().getPublishedPort()))
+        .isEqualTo("web " + Hosts.STRANGER);
   }
 
   @Test

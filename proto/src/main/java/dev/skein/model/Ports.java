@@ -2,6 +2,8 @@ package dev.skein.model;
 
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
+import java.net.InetAddress;
+import java.util.Optional;
 
 /// The protocols of ports, and their names.
 public final class Ports {
@@ -16,6 +18,11 @@ public final class Ports {
   /// The port's protocol; TCP by default.
   public static Protocol protocol(PortConfig port) {
     return port.getProtocolValue() == 0 ? Protocol.PROTOCOL_TCP : port.getProtocol();
+  }
+
+  /// The one address at which the port answers; empty if it has none, or an invalid one.
+  public static Optional<InetAddress> address(PortConfig port) {
+    return NumericAddress.parse(port.getHostAddr());
   }
 
   /// The protocol with this [#name].

@@ -45,6 +45,7 @@ public final class StandaloneWorker implements AutoCloseable {
             config.nanoTime());
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
+    runtimes.containers().allowPrivileged(config.allowPrivileged());
     try {
       engine =
           new NodeEngine(

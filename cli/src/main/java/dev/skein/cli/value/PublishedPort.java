@@ -2,6 +2,7 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.model.LetterCase;
+import dev.skein.model.NumericAddress;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -11,16 +12,17 @@ import java.util.List;
 /// @param target the task's port, 1-65535
 /// @param protocol `tcp`, `udp` or `sctp`
 /// @param mode `ingress` (every node, balanced) or `host` (the task's node only)
+/// @param address the only one of the nodes at which the port answers; "" for all
 /// @param options the [PortOption]s in the API's format
 public record PublishedPort(
-    int published, int target, String protocol, String mode, JsonObject options) {
+    int published, int target, String protocol, String mode, String address, JsonObject options) {
   /// Maximum number of ports in a range.
   public static final int RANGE_MAX = 1024;
 
   private static final List<String> PROTOCOLS = List.of("tcp", "udp", "sctp");
 
-  /// Parses the short form (`8080:80/udp`, `80`, `8000-8002:80-82`) or the long form
-  /// (`published=8080,target=80,protocol=tcp,mode=ingress`).
+  /// Parses the short form (`8080:80/udp`, `80`, `8000-8002:80-82`, `[::1]:8080:80`) or the long
+  /// form (`published=8080,target=80,protocol=tcp,mode=ingress`).
   ///
   /// @return one port, or all ports of a range
   /// @throws IllegalArgumentException naming the offending part
@@ -33,6 +35,7 @@ public record PublishedPort(
     String target = "";
     String protocol = "tcp";
     String mode = "ingress";
+    String address = "";
     JsonObject options = new JsonObject();
     for (String field : text.split(",", -1)) {
       int equals = field.indexOf('=');
@@ -45,13 +48,14 @@ public record PublishedPort(
         case "target", "target_port" -> target = value;
         case "protocol" -> protocol = oneOf("protocol", value, PROTOCOLS);
         case "mode" -> mode = oneOf("publish mode", value, List.of("ingress", "host"));
+        case "address", "host_ip" -> address = parseAddress(value);
         default -> PortOption.of(field.substring(0, equals).strip()).set(options, value);
       }
     }
     if (target.isEmpty()) {
       throw new IllegalArgumentException("missing mandatory field \"target\" in " + text);
     }
-    return expand(text, published, target, protocol, mode, options);
+    return expand(text, published, target, protocol, mode, address, options);
   }
 
   private static List<PublishedPort> parseShort(String text) {
@@ -62,18 +66,24 @@ public record PublishedPort(
       protocol = oneOf("protocol", LetterCase.lower(text.substring(slash + 1)), PROTOCOLS);
       ports = text.substring(0, slash);
     }
-    int colon = ports.indexOf(':');
-    if (colon >= 0 && ports.indexOf(':', colon + 1) >= 0) {
-      throw new IllegalArgumentException(
-          "host IP is not supported in " + text + ": use published:target");
-    }
+    int colon = ports.lastIndexOf(':');
+    int before = ports.lastIndexOf(':', colon - 1);
     return expand(
         text,
-        colon < 0 ? "" : ports.substring(0, colon),
+        colon < 0 ? "" : ports.substring(before + 1, colon),
         ports.substring(colon + 1),
         protocol,
         "ingress",
+        before < 0 ? "" : parseAddress(ports.substring(0, before)),
         new JsonObject());
+  }
+
+  private static String parseAddress(String text) {
+    if (NumericAddress.parse(text).isEmpty()) {
+      throw new IllegalArgumentException(
+          "invalid address \"" + text + "\": want an IP address, such as 127.0.0.1 or [::1]");
+    }
+    return LetterCase.lower(text).replace("[", "").replace("]", "");
   }
 
   private static List<PublishedPort> expand(
@@ -82,6 +92,7 @@ public record PublishedPort(
       String target,
       String protocol,
       String mode,
+      String address,
       JsonObject options) {
     int[] targets = range(target, "target");
     int[] outside = published.isEmpty() ? new int[] {0, 0} : range(published, "published");
@@ -93,7 +104,7 @@ public record PublishedPort(
     List<PublishedPort> all = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       int port = published.isEmpty() || outside[0] == 0 ? 0 : outside[0] + i;
-      all.add(new PublishedPort(port, targets[0] + i, protocol, mode, options));
+      all.add(new PublishedPort(port, targets[0] + i, protocol, mode, address, options));
     }
     return all;
   }
@@ -146,6 +157,9 @@ public record PublishedPort(
       json.addProperty("PublishedPort", published);
     }
     json.addProperty("PublishMode", mode);
+    if (!address.isEmpty()) {
+      json.addProperty("HostAddr", address);
+    }
     if (!options.isEmpty()) {
       json.add("Options", options.deepCopy());
     }

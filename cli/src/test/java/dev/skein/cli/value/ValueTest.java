@@ -103,7 +103,8 @@ class ValueTest {
         "x|invalid target port: \"x\"",
         "80/icmp|invalid protocol value 'icmp'",
         "80/dccp|invalid protocol value 'dccp'",
-        "127.0.0.1:80:80|host IP is not supported",
+        "localhost:80:80|invalid address \"localhost\"",
+        "127.0.0.1:80|invalid published port",
         "80-90:1-2|the same length",
         "1-65535|at most 1024",
         "8080-80|it ends before it begins",
@@ -116,6 +117,20 @@ class ValueTest {
     assertThatThrownBy(() -> PublishedPort.parse(text))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(problem);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "127.0.0.1:8080:80|127.0.0.1|8080",
+        "[::1]::80/udp|::1|0",
+        "target=80,address=::1|::1|0"
+      })
+  void aPortMayHaveAnAddress(String text, String address, int published) {
+    var port = PublishedPort.parse(text).getFirst();
+    assertThat(List.of(port.address(), port.published(), port.target()))
+        .isEqualTo(List.of(address, published, 80));
   }
 
   @Test

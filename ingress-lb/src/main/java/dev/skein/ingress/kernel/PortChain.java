@@ -25,7 +25,9 @@ import java.util.stream.IntStream;
 ///
 /// @param sticky whether the last byte of the client's address is the index of its target;
 ///     otherwise the targets take turns
-record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) {
+/// @param addresses the only ones at which it takes connections; empty for all
+record PortChain(
+    PortKey port, boolean sticky, List<InetSocketAddress> targets, List<InetAddress> addresses) {
   /// The port's chain; empty when the port needs the proxy.
   ///
   /// @param others whether the tunnel reaches another node
@@ -36,7 +38,12 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
             port,
             self,
             each -> each.isOn(self) ? Reach.REACHED : others.apply(each.address().getAddress()));
-    if (ready.isEmpty()) {
+    // A neighbour can address our loopback, and the kernel would notice only after the translation.
+    var addresses =
+        port.addresses().stream()
+            .filter(each -> each instanceof Inet4Address && !each.isLoopbackAddress())
+            .toList();
+    if (ready.isEmpty() || (addresses.isEmpty() && !port.addresses().isEmpty())) {
       return Optional.empty();
     }
     boolean sticky = port.options().getAffinity() == SessionAffinity.SESSION_AFFINITY_CLIENT;
@@ -46,7 +53,8 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
                 .mapToObj(i -> Collections.max(ready, Affinity.order(i)))
             : ready.stream();
     return Optional.of(
-        new PortChain(port.key(), sticky, chosen.map(each -> target(each, self)).toList()));
+        new PortChain(
+            port.key(), sticky, chosen.map(each -> target(each, self)).toList(), addresses));
   }
 
   /// The replicas among which the kernel chooses; none when the port needs the proxy.
@@ -103,8 +111,8 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
   }
 
   private NftRule rule() {
-    var rule =
-        NftRule.ANY.protocol(NftRule.number(port.protocol())).markConnection(Ruleset.ENTERED);
+    var here = addresses.isEmpty() ? NftRule.ANY : NftRule.ANY.toAny(addresses);
+    var rule = here.protocol(NftRule.number(port.protocol())).markConnection(Ruleset.ENTERED);
     return sticky ? rule.dnatByClient(targets) : rule.dnatInTurn(targets);
   }
 
@@ -117,13 +125,22 @@ record PortChain(PortKey port, boolean sticky, List<InetSocketAddress> targets) 
       map.add(key + " : " + to.getAddress().getHostAddress() + " . " + to.getPort());
     }
     var choice = sticky ? "ip saddr & 0.0.0.255" : "numgen inc mod " + targets.size();
+    var here = new StringJoiner(", ", "ip daddr { ", " } ").setEmptyValue("");
+    addresses.forEach(address -> here.add(address.getHostAddress()));
     return """
     add chain %1$s %2$s
     add element %1$s ports { %3$s . %4$s : goto %2$s }
-    add rule %1$s %2$s meta l4proto %3$s ct mark set %5$s dnat to %6$s map { %7$s }
+    add rule %1$s %2$s %8$smeta l4proto %3$s ct mark set %5$s dnat to %6$s map { %7$s }
     """
         .formatted(
-            Ruleset.TABLE, name(), port.protocolName(), port.port(), Ruleset.ENTERED, choice, map);
+            Ruleset.TABLE,
+            name(),
+            port.protocolName(),
+            port.port(),
+            Ruleset.ENTERED,
+            choice,
+            map,
+            here);
   }
 
   private byte[] key() {

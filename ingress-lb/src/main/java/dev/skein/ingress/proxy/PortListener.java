@@ -5,6 +5,7 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.socket.LocalAddresses;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;
 import io.netty.util.concurrent.Future;
@@ -13,9 +14,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +30,10 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   private static final long BIND_RETRY_FIRST_NANOS = 200_000_000;
   private static final long BIND_RETRY_MAX_NANOS = 10_000_000_000L;
 
+  private static final long ADDRESS_CHECK_SECONDS = 2;
+
   final PortKey key;
+  final Set<InetAddress> addresses;
   final MeshConfig config;
   final MeshLoop loop;
   final EndpointPool pool;
@@ -48,6 +54,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
 
   PortListener(PublishedPort port, MeshConfig config, MeshLoop loop, DescriptorBudget descriptors) {
     this.key = port.key();
+    this.addresses = port.addresses();
     this.port = withoutEndpoints(port);
     this.config = config;
     this.loop = loop;
@@ -60,8 +67,20 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
 
   /// Binds on the loop's thread.
   ///
+  /// @param at single addresses of this node, or null for all
   /// @throws IOException when the port can't be bound; no socket is left open then
-  abstract void bind() throws IOException;
+  abstract void bind(@Nullable Set<InetAddress> at) throws IOException;
+
+  /// Where this node serves the port; null for all its addresses.
+  private @Nullable Set<InetAddress> places() {
+    if (addresses.isEmpty() && config.everyAddress()) {
+      return null;
+    }
+    // Nodes that share a machine each have a loopback address, and leave the others alone.
+    return addresses.isEmpty() || (!config.everyAddress() && config.address().isLoopbackAddress())
+        ? Set.of(config.address())
+        : addresses.stream().filter(LocalAddresses::usable).collect(Collectors.toSet());
+  }
 
   /// Stops listening, on the loop's thread.
   abstract void unbind();
@@ -190,7 +209,11 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     }
     cancelRetry();
     try {
-      bind();
+      var at = places();
+      bind(at);
+      if (at != null && !addresses.isEmpty()) {
+        followAddresses(at);
+      }
       bound = true;
       failure = null;
       retryNanos = BIND_RETRY_FIRST_NANOS;
@@ -201,6 +224,22 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
               .formatted(key, e.getMessage());
       retryLater();
     }
+  }
+
+  /// Binds anew when the node gains or loses one of the port's addresses, which may move between
+  /// nodes.
+  private void followAddresses(Set<InetAddress> at) {
+    Runnable check =
+        () -> {
+          if (at.equals(places())) {
+            followAddresses(at);
+          } else {
+            unbind();
+            bound = false;
+            attempt();
+          }
+        };
+    retry = loop.io.schedule(check, ADDRESS_CHECK_SECONDS, TimeUnit.SECONDS);
   }
 
   private void retryLater() {

@@ -152,11 +152,11 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   private void closeAllBut(EndpointTable table) {
-    var wanted = new HashSet<PortKey>();
-    table.ports().forEach(port -> wanted.add(port.key()));
+    var wanted = new HashMap<PortKey, Set<InetAddress>>();
+    table.ports().forEach(port -> wanted.put(port.key(), port.addresses()));
     var closing = new ArrayList<CompletableFuture<Void>>();
     for (var listener : List.copyOf(listeners.values())) {
-      if (!wanted.contains(listener.key)) {
+      if (!listener.addresses.equals(wanted.get(listener.key))) {
         listeners.remove(listener.key);
         closing.add(listener.close());
         listener.dropEndpoints(tasks);

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.PortOptions;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,7 +42,7 @@ final class TcpListener extends PortListener {
   private final Set<Hold> held = ConcurrentHashMap.newKeySet();
 
   private final AtomicInteger idle = new AtomicInteger();
-  private @Nullable StreamServer server;
+  private final List<StreamServer> servers = new ArrayList<>();
   private int turn;
   private boolean waiting;
 
@@ -59,29 +60,34 @@ final class TcpListener extends PortListener {
   }
 
   @Override
-  void bind() throws IOException {
+  void bind(@Nullable Set<InetAddress> at) throws IOException {
     try {
-      var opened =
-          StreamServer.listen(
-              config.everyAddress()
-                  ? new InetSocketAddress(key.port())
-                  : new InetSocketAddress(config.address(), key.port()),
-              BACKLOG);
-      server = opened;
-      descriptors.take(1);
-      opened.register(loop.io, this::accept);
+      if (at == null) {
+        listen(new InetSocketAddress(key.port()));
+      } else {
+        for (var address : at) {
+          listen(new InetSocketAddress(address, key.port()));
+        }
+      }
     } catch (IOException e) {
       unbind();
-      throw new IOException(e.getMessage() + " (" + whereTaken() + ")", e);
+      throw new IOException(e.getMessage() + " (" + whereTaken(at) + ")", e);
     } catch (RuntimeException e) {
       unbind();
       throw e;
     }
   }
 
+  private void listen(InetSocketAddress address) throws IOException {
+    var server = StreamServer.listen(address, BACKLOG);
+    servers.add(server);
+    descriptors.take(1);
+    server.register(loop.io, () -> accept(server));
+  }
+
   /// Finds the addresses on which another program has the port; the kernel doesn't name them.
-  private String whereTaken() throws IOException {
-    var taken = config.everyAddress() ? LocalAddresses.taken(key.port()) : Set.of(config.address());
+  private String whereTaken(@Nullable Set<InetAddress> at) throws IOException {
+    var taken = at == null ? LocalAddresses.taken(key.port()) : at;
     return taken.isEmpty()
         ? "on one of this node's addresses"
         : taken.stream().map(InetAddress::getHostAddress).sorted().collect(joining(", "));
@@ -89,12 +95,10 @@ final class TcpListener extends PortListener {
 
   @Override
   void unbind() {
-    var open = server;
-    if (open != null) {
-      server = null;
+    while (!servers.isEmpty()) {
       descriptors.giveBack(1);
       try {
-        open.dispose();
+        servers.removeLast().dispose();
       } catch (IOException e) {
         warn("closing the listening socket failed", e);
       }
@@ -148,15 +152,14 @@ final class TcpListener extends PortListener {
     leave(DESCRIPTORS_PER_CONNECTION);
   }
 
-  private void accept() {
+  private void accept(StreamServer server) {
     for (int accepted = 0; accepted < ACCEPTS_PER_TURN; accepted++) {
-      var open = server;
-      if (open == null) {
+      if (!servers.contains(server)) {
         return;
       }
       StreamSocket socket;
       try {
-        socket = open.accept();
+        socket = server.accept();
       } catch (IOException e) {
         warn("accepting failed, trying again in " + ACCEPT_RETRY_MILLIS + " ms", e);
         acceptLater();
@@ -168,7 +171,7 @@ final class TcpListener extends PortListener {
       accepted(socket);
     }
     // An edge-triggered socket does not announce the remaining connections again.
-    loop.execute(this::accept);
+    loop.execute(() -> accept(server));
   }
 
   private void acceptLater() {
@@ -180,7 +183,7 @@ final class TcpListener extends PortListener {
 
   private void acceptAgain() {
     waiting = false;
-    accept();
+    List.copyOf(servers).forEach(this::accept);
   }
 
   private void accepted(StreamSocket socket) {

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /// A published UDP port, on one event loop. Its clients never wait: without a replica their
 /// datagrams are dropped.
@@ -34,16 +35,16 @@ final class UdpListener extends PortListener {
   }
 
   @Override
-  void bind() throws IOException {
+  void bind(@Nullable Set<InetAddress> at) throws IOException {
     try {
-      for (var address : addresses()) {
+      for (var address : at == null ? LocalAddresses.all() : at) {
         open(address);
       }
     } catch (IOException | RuntimeException e) {
       unbind();
       throw e;
     }
-    if (config.everyAddress() && !following) {
+    if (at == null && !following) {
       following = true;
       followLater();
     }
@@ -88,10 +89,6 @@ final class UdpListener extends PortListener {
     }
   }
 
-  private Set<InetAddress> addresses() throws IOException {
-    return config.everyAddress() ? LocalAddresses.all() : Set.of(config.address());
-  }
-
   private void open(InetAddress address) throws IOException {
     try {
       bindings.put(address, UdpBinding.open(this, address));
@@ -121,7 +118,7 @@ final class UdpListener extends PortListener {
     // Without bindings the port is not bound, and the bind timer retries it.
     if (!bindings.isEmpty()) {
       try {
-        var now = addresses();
+        var now = LocalAddresses.all();
         for (var address : Set.copyOf(bindings.keySet())) {
           if (!now.contains(address)) {
             Objects.requireNonNull(bindings.remove(address)).close();

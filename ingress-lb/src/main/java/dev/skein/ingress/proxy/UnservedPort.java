@@ -2,6 +2,9 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import java.net.InetAddress;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// A port that the proxy can't serve. It has no socket, but its replicas drain and it has counters
 /// like any other.
@@ -24,7 +27,7 @@ final class UnservedPort extends PortListener {
   }
 
   @Override
-  void bind() {}
+  void bind(@Nullable Set<InetAddress> at) {}
 
   @Override
   void unbind() {}

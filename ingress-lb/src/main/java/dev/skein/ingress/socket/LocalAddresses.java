@@ -40,8 +40,9 @@ public final class LocalAddresses {
     }
   }
 
-  /// An IPv6 address can't be used until the kernel has checked it for duplicates.
-  private static boolean usable(InetAddress address) {
+  /// Whether the machine has the address. An IPv6 address can't be used until the kernel has
+  /// checked it for duplicates.
+  public static boolean usable(InetAddress address) {
     try (var probe = new DatagramSocket(new InetSocketAddress(address, 0))) {
       return probe.isBound();
     } catch (IOException e) {

@@ -1,6 +1,7 @@
 package dev.skein.ingress.kernel;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.skein.host.net.Namespace;
@@ -10,6 +11,7 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -18,12 +20,14 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -84,6 +88,47 @@ class KernelMeshTest {
     assertThat(site.first.askFrom(site.first.host, "10.9.0.1")).startsWith("far");
     assertThat(site.first.askFrom(site.second.host, "10.9.0.2")).startsWith("far");
     assertThat(site.first.askFrom(site.second.host, "10.9.0.12")).startsWith("far");
+  }
+
+  private static EndpointTable at(EndpointTable table, String... addresses) {
+    var only = Stream.of(addresses).map(InetAddress::ofLiteral).collect(Collectors.toSet());
+    return new EndpointTable(table.ports().stream().map(port -> port.at(only)).toList());
+  }
+
+  private static String ask(Namespace from, String address) throws IOException {
+    try (var socket = from.call(() -> new Socket(address, Site.PORT))) {
+      socket.setSoTimeout(60_000);
+      socket.shutdownOutput();
+      return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII).strip();
+    }
+  }
+
+  @Test
+  void aPortWithAddressesAnswersOnlyAtThoseThatTheNodeHas() throws IOException {
+    var open = Site.table(PortOptions.getDefaultInstance(), far);
+    var node = site.first;
+    assertThat(node.mesh.apply(at(open, "127.0.0.1", "::1")).complete()).isTrue();
+    assertThat(node.run("nft", "list ruleset")).doesNotContain("numgen");
+    assertThat(List.of(ask(node.host, "127.0.0.1"), ask(node.host, "::1")))
+        .containsOnly("far 10.9.0.1");
+    assertThatThrownBy(node::ask).hasMessageContaining("refused");
+    assertThat(node.run("ss", "-Hlnu", "sport", Integer.toString(Site.PORT)).lines())
+        .hasSize(2)
+        .allMatch(line -> line.matches(".* (127.0.0.1|\\[::1]):8080 .*"));
+
+    assertThat(node.mesh.apply(at(open, "10.9.0.11", "10.9.0.21")).complete()).isTrue();
+    assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + Site.CLIENT);
+    assertThatThrownBy(node::ask).hasMessageContaining("refused");
+    assertThatThrownBy(() -> ask(node.host, "127.0.0.1")).hasMessageContaining("refused");
+    node.run("ip", "address", "add", "10.9.0.21/24", "dev", "eth0");
+    Await.until(
+        "the new address is served", () -> node.run("ss", "-Hlnt").contains("10.9.0.21:8080"));
+
+    // A repair writes the whole table in other words.
+    node.run("nft", "flush table ip skein_mesh");
+    Await.until("the table is back", () -> node.run("nft", "list ruleset").contains("numgen"));
+    assertThat(ask(site.outside, "10.9.0.21")).isEqualTo("far " + Site.CLIENT);
+    assertThatThrownBy(node::ask).hasMessageContaining("refused");
   }
 
   @Test

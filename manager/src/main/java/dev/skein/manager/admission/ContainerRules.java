@@ -6,10 +6,13 @@ import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Mounts;
+import dev.skein.model.Ports;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
 
@@ -52,7 +55,19 @@ final class ContainerRules {
     if (task.getLogDriver().getSerializedSize() == 0) {
       task.clearLogDriver();
     }
+    var ports = spec.getEndpointSpec().getPortsList();
+    if (ports.stream().anyMatch(ContainerRules::isWildcard)) {
+      // Files often list a port once for each IP version.
+      var plain =
+          ports.stream()
+              .map(port -> isWildcard(port) ? port.toBuilder().clearHostAddr().build() : port);
+      tidy.getEndpointSpecBuilder().clearPorts().addAllPorts(plain.distinct().toList());
+    }
     return tidy.build();
+  }
+
+  private static boolean isWildcard(PortConfig port) {
+    return Ports.address(port).filter(InetAddress::isAnyLocalAddress).isPresent();
   }
 
   /// @throws Rejection naming the first problem

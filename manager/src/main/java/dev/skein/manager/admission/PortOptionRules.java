@@ -11,6 +11,7 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.TrafficPolicy;
+import java.net.Inet6Address;
 
 /// The rules for options of published ports.
 final class PortOptionRules {
@@ -44,8 +45,27 @@ final class PortOptionRules {
         && (options.getMaxRate() != 0 || options.getMaxConnections() != 0)) {
       throw invalid("port %s can't have max-rate or max-connections: they need tcp or udp", name);
     }
+    if (!port.getHostAddr().isEmpty()) {
+      checkAddress(port, name);
+    }
     checkLimit("max-rate", options.getMaxRate(), name);
     checkLimit("max-connections", options.getMaxConnections(), name);
+  }
+
+  private static void checkAddress(PortConfig port, String name) throws Rejection {
+    var address = Ports.address(port).filter(each -> !each.isMulticastAddress()).orElse(null);
+    if (address == null) {
+      throw invalid(
+          "invalid address '%s' of port %s: write an IP address of a node, such as 127.0.0.1",
+          port.getHostAddr(), name);
+    }
+    if (Endpoints.isHostMode(port)) {
+      if (address instanceof Inet6Address) {
+        throw invalid("port %s can't have an IPv6 address with mode=host: use mode=ingress", name);
+      }
+    } else if (port.getProtocol() == Protocol.PROTOCOL_SCTP) {
+      throw invalid("port %s can have an address only with mode=host", name);
+    }
   }
 
   private static void checkLimit(String option, int value, String port) throws Rejection {

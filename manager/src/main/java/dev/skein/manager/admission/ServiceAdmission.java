@@ -96,6 +96,8 @@ final class ServiceAdmission {
     if (request.getKeepBeyondDocker()) {
       given = BeyondDocker.kept(service.getSpec(), given);
     }
+    var warnings = new ArrayList<String>();
+    given = ShippedMounts.kept(service.getSpec(), given, request.getKeepBeyondDocker(), warnings);
     var spec =
         ServiceNetworks.resolved(
             state,
@@ -120,7 +122,8 @@ final class ServiceAdmission {
     if (!request.getRollback()) {
       checkRoom(service, changed);
     }
-    return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings(spec));
+    warnings.addAll(warnings(spec));
+    return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings);
   }
 
   private static Service withAuth(Service service, RegistryAuth auth) throws Rejection {

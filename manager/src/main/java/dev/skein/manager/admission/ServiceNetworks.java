@@ -9,6 +9,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Protocol;
@@ -31,7 +32,7 @@ final class ServiceNetworks {
           "service needs ingress network, but no ingress network is present: create one with"
               + " --ingress");
     }
-    checkSctp(spec);
+    checkPorts(spec);
     SpecLimits.checkCount(spec.getAliasesCount(), "aliases", ALIASES_MAX);
     var count = spec.getTaskTemplate().getNetworksCount();
     if (count == 0) {
@@ -52,10 +53,18 @@ final class ServiceNetworks {
     return resolved.build();
   }
 
-  /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace.
-  private static void checkSctp(ServiceSpec spec) throws Rejection {
+  /// Only the kernel's mesh carries SCTP, and only to tasks with a network namespace. A task
+  /// without one listens wherever it likes.
+  private static void checkPorts(ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
     for (var port : spec.getEndpointSpec().getPortsList()) {
+      if (Ports.address(port).filter(address -> !address.isAnyLocalAddress()).isPresent()
+          && isOnHost(task)) {
+        throw invalid(
+            "port %d can't be confined to %s for tasks on the network host: use another --network,"
+                + " such as bridge",
+            port.getTargetPort(), port.getHostAddr());
+      }
       if (port.getProtocol() == Protocol.PROTOCOL_SCTP
           && !Endpoints.isHostMode(port)
           && isOnHost(task)) {

@@ -23,7 +23,9 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.template.TemplateException;
-import java.util.HashSet;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
@@ -218,7 +220,7 @@ final class ServiceSpecRules {
       throw invalid("unknown endpoint mode %d: use vip or dnsrr", endpoint.getModeValue());
     }
     SpecLimits.checkCount(endpoint.getPortsCount(), "published ports", SpecLimits.PORTS);
-    var published = new HashSet<Published>();
+    var published = new HashMap<Published, List<PortConfig>>();
     for (var port : endpoint.getPortsList()) {
       checkPort(port);
       PortOptionRules.check(port);
@@ -228,13 +230,25 @@ final class ServiceSpecRules {
                 + " mode=host or --endpoint-mode vip",
             port.getTargetPort());
       }
+      var others =
+          published.computeIfAbsent(
+              new Published(Ports.protocol(port), port.getPublishedPort()), _ -> new ArrayList<>());
       if (port.getPublishedPort() != 0
-          && !published.add(new Published(Ports.protocol(port), port.getPublishedPort()))) {
+          && !others.stream().allMatch(other -> differsInAddressOnly(port, other))) {
         throw invalid(
             "EndpointSpec: duplicate published ports provided: %s",
             Ports.text(Ports.protocol(port), port.getPublishedPort()));
       }
+      others.add(port);
     }
+  }
+
+  /// One port may answer at several addresses.
+  private static boolean differsInAddressOnly(PortConfig one, PortConfig other) {
+    return !one.getHostAddr().isEmpty()
+        && !other.getHostAddr().isEmpty()
+        && !Ports.address(one).equals(Ports.address(other))
+        && one.equals(other.toBuilder().setHostAddr(one.getHostAddr()).build());
   }
 
   private static void checkPort(PortConfig port) throws Rejection {

@@ -3,15 +3,21 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.TextFormat;
 import dev.skein.manager.plan.World;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Autoscale;
+import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ServiceSpec;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class BeyondDockerTest {
@@ -67,6 +73,66 @@ class BeyondDockerTest {
             .build();
     var kept = BeyondDocker.kept(before, NodeSpec.newBuilder().putLabels("zone", "b").build());
     assertThat(kept).isEqualTo(before.toBuilder().putLabels("zone", "b").build());
+  }
+
+  private static EndpointSpec endpoint(PortConfig... ports) {
+    return EndpointSpec.newBuilder().addAllPorts(List.of(ports)).build();
+  }
+
+  private static PortConfig port(String address, int published, int target) {
+    return PortConfig.newBuilder()
+        .setHostAddr(address)
+        .setPublishedPort(published)
+        .setTargetPort(target)
+        .build();
+  }
+
+  @Test
+  void aPortNeverLosesItsAddress() {
+    var before = endpoint(port("127.0.0.1", 1, 2), port("::1", 1, 2), port("10.0.0.1", 3, 4));
+    assertThat(
+            BeyondDocker.kept(
+                before, endpoint(port("", 1, 2), port("", 1, 2), port("", 5, 4), port("", 6, 2))))
+        .isEqualTo(
+            endpoint(
+                port("127.0.0.1", 1, 2),
+                port("::1", 1, 2),
+                port("10.0.0.1", 5, 4),
+                port("", 6, 2)));
+    var onHost = port("", 3, 4).toBuilder().setPublishMode(PublishMode.PUBLISH_MODE_HOST).build();
+    assertThat(BeyondDocker.kept(before, endpoint(onHost)).getPorts(0).getHostAddr())
+        .isEqualTo("10.0.0.1");
+  }
+
+  private static ServiceSpec mounting(String mount, String rest) throws IOException {
+    return TextFormat.parse(
+        "name: 'web' task_template {container_spec {mounts {target: '/data' %s}}} %s"
+            .formatted(mount, rest),
+        ServiceSpec.class);
+  }
+
+  @Test
+  void aServiceKeepsItsKindOfMountWhenTheOtherClientDeploysItsFile() throws IOException {
+    var volume = "type: MOUNT_TYPE_VOLUME source: 'data'";
+    var shipped =
+        mounting(
+            volume + " volume_options {seed_image: 'seed:1'}",
+            "shipped_from {key: '/data' value: '/app/data'}");
+    var bound = mounting("type: MOUNT_TYPE_BIND source: '/app/data'", "");
+    var elsewhere = mounting("type: MOUNT_TYPE_BIND source: '/srv'", "");
+    var warnings = new ArrayList<String>();
+    assertThat(BeyondDocker.kept(shipped, mounting(volume, ""))).isEqualTo(shipped);
+    assertThat(ShippedMounts.kept(elsewhere, shipped, false, warnings)).isEqualTo(shipped);
+    assertThat(ShippedMounts.kept(shipped, BeyondDocker.kept(shipped, elsewhere), true, warnings))
+        .isEqualTo(elsewhere);
+    // Skein's client sends the origins back with the bind that its user asks for.
+    assertThat(ShippedMounts.kept(shipped, BeyondDocker.kept(shipped, bound), false, warnings))
+        .isEqualTo(bound);
+    assertThat(warnings).isEmpty();
+    assertThat(ShippedMounts.kept(bound, shipped, false, warnings)).isEqualTo(bound);
+    assertThat(ShippedMounts.kept(shipped, BeyondDocker.kept(shipped, bound), true, warnings))
+        .isEqualTo(shipped);
+    assertThat(warnings).hasSize(2).first().asString().contains("--mount-rm /data web");
   }
 
   @Test

@@ -37,6 +37,10 @@ class ContainerRulesTest {
           mounts {type: MOUNT_TYPE_TMPFS source: 'a' target: '/b'} | a tmpfs has no source
           mounts {type: MOUNT_TYPE_VOLUME source: '../{{.Task.Slot}}' target: '/b'} | volume name
           mounts {type: MOUNT_TYPE_VOLUME target: '/b' volume_options {subpath: '..'}} | subpath
+          mounts {type: MOUNT_TYPE_IMAGE target: '/b'} | invalid image ''
+          mounts {type: MOUNT_TYPE_IMAGE source: 'a' target: '/b' image_options {subpath: '..'}} | within the image
+          mounts {type: MOUNT_TYPE_VOLUME target: '/b' volume_options {seed_image: 'A B'}} | invalid image 'A B'
+          shm_size: -1 | invalid shm-size
           capability_add: 'FLY' | unknown capability 'CAP_FLY'
           sysctls {key: 'vm.swappiness' value: '1'} | set it on the node
           ulimits {name: 'nofile' soft: -1 hard: 5} | must not exceed

@@ -319,6 +319,25 @@ class NetworkTest {
   }
 
   @Test
+  void aPortWithAddressesNeedsANamespaceAndOneTarget() throws Rejection {
+    var spec = replicated("db", 0);
+    var endpoint = spec.getEndpointSpecBuilder();
+    var port =
+        endpoint.addPortsBuilder().setPublishedPort(80).setTargetPort(80).setHostAddr("127.0.0.1");
+    assertThatThrownBy(() -> service(spec.clone(), "host"))
+        .hasMessageContaining("can't be confined to 127.0.0.1");
+    var second = endpoint.addPortsBuilder().mergeFrom(port.build()).setHostAddr("0.0.0.0");
+    assertThatThrownBy(() -> service(spec.clone(), "bridge")).hasMessageContaining("duplicate");
+    second.setHostAddr("::1").setTargetPort(81);
+    assertThatThrownBy(() -> service(spec.clone(), "bridge")).hasMessageContaining("duplicate");
+    second.setTargetPort(80);
+    service(spec, "bridge");
+    assertThat(world.state().services().values())
+        .singleElement()
+        .matches(db -> db.getEndpoint().getPortsCount() == 2);
+  }
+
+  @Test
   void theIngressNetworkIsReplacedOnlyWhileNothingIsPublished() throws Rejection {
     var published = replicated("web", 1);
     published.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80);

@@ -31,5 +31,9 @@ class PortOptionRulesTest {
     refused(http(0).setPublishMode(PublishMode.PUBLISH_MODE_HOST), "use mode=ingress");
     refused(http(0).setOptions(PortOptions.newBuilder().setPolicyValue(9)), "unknown");
     refused(http(0).setTaskAddr("169.254.64.2"), "only nodes");
+    refused(http(0).setHostAddr("localhost"), "invalid address 'localhost'");
+    refused(
+        http(0).clearOptions().setHostAddr("::1").setPublishMode(PublishMode.PUBLISH_MODE_HOST),
+        "IPv6");
   }
 }

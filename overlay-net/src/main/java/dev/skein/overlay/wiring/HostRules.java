@@ -1,10 +1,14 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.NftRule;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Rules.Chain;
+import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.SandboxRecord;
+import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -14,6 +18,10 @@ import java.util.stream.Stream;
 final class HostRules {
 
   private static final String UPLINKS = "\"" + Uplinks.PREFIX + "*\"";
+
+  /// The routing mesh's link, which takes packets only from members.
+  private static final String MESH_TUNNEL = "skmesh";
+
   private static final String INTERNAL_STAYS_IN =
       "iifgroup " + Uplinks.INTERNAL + " ct direction original drop";
 
@@ -21,17 +29,47 @@ final class HostRules {
 
   static Map<String, Chain> of(Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
     return Map.of(
-        "guard", new Chain("filter hook prerouting priority -300", guard()),
+        "guard", new Chain("filter hook prerouting priority -300", guard(node, table, sandboxes)),
         "input", new Chain("filter hook input priority 0", input(node, table, sandboxes)),
         "forward", new Chain("filter hook forward priority 0", forward(table)),
         "postrouting", new Chain("nat hook postrouting priority 110", masquerade()));
   }
 
   /// A task sends from its own address only, and never to the node's loopback (CVE-2020-8558).
-  private static List<String> guard() {
-    return List.of(
-        "iifname " + UPLINKS + " ip daddr 127.0.0.0/8 drop",
-        "iifname " + UPLINKS + " fib saddr . iif oif missing drop");
+  /// Behind a published port with an address, the node's own port for the task is for the mesh
+  /// alone.
+  private static List<String> guard(
+      Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
+    var rules = new ArrayList<String>();
+    rules.add("iifname " + UPLINKS + " ip daddr 127.0.0.0/8 drop");
+    rules.add("iifname " + UPLINKS + " fib saddr . iif oif missing drop");
+    var confined =
+        sandboxes.stream()
+            .flatMap(sandbox -> sandbox.getPortsList().stream())
+            .filter(
+                port ->
+                    !port.getHostAddr().isEmpty()
+                        && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST)
+            .map(port -> NftRule.number(port.getProtocol()) + " . " + port.getPublishedPort())
+            .sorted()
+            .toList();
+    if (!confined.isEmpty()) {
+      var peers =
+          table.peers().values().stream()
+              .flatMap(peer -> Stream.of(peer.getAddr(), peer.getAdvertiseAddr()))
+              .flatMap(text -> NumericAddress.parse(text).stream())
+              .filter(Inet4Address.class::isInstance);
+      var members =
+          Stream.concat(Stream.of(node.address()), peers).map(InetAddress::getHostAddress);
+      rules.add(
+          "ip daddr %s meta l4proto . th dport %s iifname != { lo, %s } ip saddr != %s drop"
+              .formatted(
+                  node.address().getHostAddress(),
+                  CommandWords.set(confined.stream()),
+                  MESH_TUNNEL,
+                  CommandWords.set(members)));
+    }
+    return rules;
   }
 
   /// Matches our VXLAN ids only, because other programs may use the port too.

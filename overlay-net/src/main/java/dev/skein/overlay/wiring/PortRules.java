@@ -62,12 +62,13 @@ final class PortRules {
 
     NftRule match() {
       var rule = ANY.protocol(protocol()).toPort(config.getPublishedPort());
+      if (config.getPublishMode() != PublishMode.PUBLISH_MODE_HOST) {
+        return rule.to(node.address());
+      }
       if (!config.getHostAddr().isEmpty()) {
         return rule.to(CommandWords.address(config.getHostAddr()));
       }
-      return node.everyAddress() && config.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
-          ? rule.toThisHost()
-          : rule.to(node.address());
+      return node.everyAddress() ? rule.toThisHost() : rule.to(node.address());
     }
 
     NftRule translation() {

@@ -26,7 +26,13 @@ class PortFlagPropertyTest extends ParserProperties {
             word("mode=ingress Mode=HOST proxy-protocol=v2 policy=local affinity=client app=http"),
             all(word("max-rate= max-connections="), number(0, 999_999_999)));
     return any(
-        all(any(port, all(port, ":", port), "8000-8002:80-82", "1-1024"), optional("/", protocol)),
+        all(
+            any(
+                port,
+                all(optional(word("127.0.0.1: [::1]:")), port, ":", port),
+                "8000-8002:80-82",
+                "1-1024"),
+            optional("/", protocol)),
         all(word("target= target_port="), port, optional(",", several(field, ","))));
   }
 
@@ -54,6 +60,9 @@ class PortFlagPropertyTest extends ParserProperties {
         new StringBuilder(
             "published=%d,target=%d,protocol=%s,mode=%s"
                 .formatted(port.published(), port.target(), port.protocol(), port.mode()));
+    if (!port.address().isEmpty()) {
+      text.append(",address=" + port.address());
+    }
     for (var option : PortOption.values()) {
       if (port.options().has(option.field())) {
         text.append("," + option.key() + "=" + port.options().get(option.field()).getAsString());

@@ -476,7 +476,8 @@ final class EngineStoryTest {
 
   @Test
   void whatCannotBeHonouredIsRefused() throws Exception {
-    for (var option : List.of("--privileged", "--pid host", "-p [::1]:1:1", "--cpu-shares 5")) {
+    assertThat(sh(125, "docker run --rm --privileged $IMAGE true")).contains("allow-privileged");
+    for (var option : List.of("--pid container:x", "-p [::1]:1:1", "--cpu-shares 5")) {
       assertThat(sh(125, "docker run " + option + " $IMAGE true")).contains("not supported");
     }
     assertThat(sh(127, "docker run --rm --name broken $IMAGE nonesuch")).contains("nonesuch");

@@ -78,6 +78,9 @@ final class RunOptions {
     require(
         Set.of("", "json-file", "local").contains(host.getLogConfig().getType()),
         "the log driver " + host.getLogConfig().getType() + " is not supported");
+    require(
+        Set.of("", "host").contains(host.getPidMode()),
+        "--pid " + host.getPidMode() + " is not supported");
     require(host.getNanoCpus() >= 0 && host.getMemory() >= 0, "limits can't be negative");
     require(
         config.getWorkingDir().isEmpty() || config.getWorkingDir().startsWith("/"),
@@ -138,6 +141,8 @@ final class RunOptions {
                 .addAllSearch(host.getDnsSearchList())
                 .addAllOptions(host.getDnsOptionsList()))
         .setPrivileges(privileges(host.getSecurityOptList()))
+        .setPrivileged(host.getPrivileged())
+        .setHostPid(!host.getPidMode().isEmpty())
         .putAllSysctls(host.getSysctlsMap())
         .addAllCapabilityAdd(host.getCapAddList())
         .addAllCapabilityDrop(host.getCapDropList())

@@ -31,9 +31,9 @@ public final class ServiceFlags {
               "publish",
               'p',
               "port",
-              "Publish a port: [PUBLISHED:]TARGET[/tcp|udp|sctp], or"
+              "Publish a port: [[ADDRESS:]PUBLISHED:]TARGET[/tcp|udp|sctp], or"
                   + " published=,target=,protocol=,mode=ingress|host; the long form also takes"
-                  + " proxy-protocol=v1|v2, policy=local, affinity=client, app=http,"
+                  + " address=IP, proxy-protocol=v1|v2, policy=local, affinity=client, app=http,"
                   + " max-rate=N, max-connections=N")
           .reading(PublishedPort::parse);
 

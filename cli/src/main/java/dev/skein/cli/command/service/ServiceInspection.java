@@ -58,6 +58,7 @@ final class ServiceInspection {
     rollout("UpdateConfig", Json.object(service, "Spec.UpdateConfig"), sheet);
     rollout("RollbackConfig", Json.object(service, "Spec.RollbackConfig"), sheet);
     container(Json.object(service, "Spec.TaskTemplate"), sheet);
+    sheet.map("Shipped From", service, "Spec.ShippedFrom");
     FileFlags.show(Json.object(service, "Spec"), sheet);
     resources(Json.object(service, "Spec.TaskTemplate.Resources"), sheet);
     NetworkFlags.show(service, sheet);
@@ -167,7 +168,8 @@ final class ServiceInspection {
   }
 
   private static String portOptions(JsonElement port) {
-    StringBuilder text = new StringBuilder();
+    String address = Json.text(port, "HostAddr");
+    StringBuilder text = new StringBuilder(address.isEmpty() ? "" : ", address=" + address);
     for (PortOption option : PortOption.values()) {
       String value = Json.text(port, "Options." + option.field());
       if (!value.isEmpty()) {

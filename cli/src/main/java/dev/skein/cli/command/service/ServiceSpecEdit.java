@@ -8,6 +8,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -189,17 +190,27 @@ final class ServiceSpecEdit {
   }
 
   /// Publishes ports. Each replaces those with the same target, protocol and published port;
-  /// without a published port, all with the same target and protocol.
+  /// without a published port, all with the same target and protocol. Those with an address leave
+  /// each other alone, so that one command can give a port several.
   void addPorts(String flag) {
+    List<JsonElement> added = new ArrayList<>();
     for (List<?> group : arguments.all(flag, List.class)) {
       for (Object each : group) {
         PublishedPort port = (PublishedPort) each;
-        removePorts(port, false);
         JsonArray ports = Json.array(spec, "EndpointSpec.Ports");
-        ports.add(port.toJson());
+        ports
+            .asList()
+            .removeIf(
+                old -> names(port, false, old) && !(added.contains(old) && isElsewhere(port, old)));
+        added.add(port.toJson());
+        ports.add(added.getLast());
         Json.set(spec, "EndpointSpec.Ports", ports);
       }
     }
+  }
+
+  private static boolean isElsewhere(PublishedPort port, JsonElement other) {
+    return !port.address().isEmpty() && !port.address().equals(Json.text(other, "HostAddr"));
   }
 
   /// Removes ports by target, or by any form that `--publish` accepts.
@@ -217,19 +228,18 @@ final class ServiceSpecEdit {
     boolean anyProtocol = text.indexOf('/') < 0 && text.indexOf('=') < 0;
     boolean removed = false;
     for (PublishedPort port : named) {
-      removed |= removePorts(port, anyProtocol);
+      removed |=
+          Json.array(spec, "EndpointSpec.Ports")
+              .asList()
+              .removeIf(old -> names(port, anyProtocol, old) && !isElsewhere(port, old));
     }
     return removed;
   }
 
-  private boolean removePorts(PublishedPort port, boolean anyProtocol) {
-    List<JsonElement> ports = Json.array(spec, "EndpointSpec.Ports").asList();
-    return ports.removeIf(
-        old ->
-            Json.number(old, "TargetPort", 0) == port.target()
-                && (anyProtocol || protocol(old).equals(port.protocol()))
-                && (port.published() == 0
-                    || Json.number(old, "PublishedPort", 0) == port.published()));
+  private static boolean names(PublishedPort port, boolean anyProtocol, JsonElement old) {
+    return Json.number(old, "TargetPort", 0) == port.target()
+        && (anyProtocol || protocol(old).equals(port.protocol()))
+        && (port.published() == 0 || Json.number(old, "PublishedPort", 0) == port.published());
   }
 
   private static String protocol(JsonElement port) {

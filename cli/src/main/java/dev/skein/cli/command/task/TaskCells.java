@@ -31,6 +31,8 @@ public final class TaskCells {
   /// A published port as in `*:8080->80/tcp`.
   public static String port(JsonElement port) {
     String target = Json.text(port, "TargetPort") + "/" + Json.text(port, "Protocol");
-    return "*:" + Json.text(port, "PublishedPort") + "->" + target;
+    String address = Json.text(port, "HostAddr");
+    String where = address.isEmpty() ? "*" : address.contains(":") ? "[" + address + "]" : address;
+    return where + ":" + Json.text(port, "PublishedPort") + "->" + target;
   }
 }

@@ -105,6 +105,7 @@ public final class DispatcherCore {
       end(earlier, Status.Code.ABORTED, "the node has opened another session", now);
     }
     var opened = new NodeSession(session, nodeId, ids.next());
+    opened.featureLevel = hello.getDescription().getFeatureLevel();
     sessions.open(opened);
     presence.opened(nodeId, hello.getAddr(), now);
     if (hello.getShutdown()) {

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.FormatMethod;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Timestamp;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Ports;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
@@ -296,18 +297,23 @@ public final class Intake {
             .setPublishedPort(told.getPublishedPort())
             .setPublishMode(told.getPublishMode())
             .setTaskAddr(TASK_ADDR.matcher(told.getTaskAddr()).matches() ? told.getTaskAddr() : "")
+            .setHostAddr(Ports.address(told).isPresent() ? told.getHostAddr() : "")
             .build()
         : null;
   }
 
   /// The status as a cluster of this feature level can store it.
   static TaskStatus atLevel(int level, TaskStatus status) {
-    if (level >= Feature.FEATURE_OPERATIONS_VALUE) {
+    if (level >= Feature.FEATURE_MACHINES_VALUE) {
       return status;
     }
     var older = status.toBuilder().clearPorts();
     status.getPortsList().stream()
-        .filter(port -> port.getProtocol() != Protocol.PROTOCOL_SCTP)
+        .filter(
+            port ->
+                level >= Feature.FEATURE_OPERATIONS_VALUE
+                    || port.getProtocol() != Protocol.PROTOCOL_SCTP)
+        .map(port -> port.toBuilder().clearHostAddr().build())
         .forEach(older::addPorts);
     if (level < Feature.FEATURE_NETWORKS_VALUE) {
       older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);

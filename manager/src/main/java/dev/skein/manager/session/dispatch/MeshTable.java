@@ -1,10 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
@@ -156,7 +158,25 @@ final class MeshTable {
 
   private static boolean isBehind(PortConfig port, PortConfig published) {
     return port.getTargetPort() == published.getTargetPort()
-        && Ports.protocol(port) == Ports.protocol(published);
+        && Ports.protocol(port) == Ports.protocol(published)
+        // Other nodes can't reach such a port.
+        && !(Endpoints.isHostMode(port) && !port.getHostAddr().isEmpty());
+  }
+
+  /// The update for a node of this feature level. An older program would open a port with an
+  /// address on all addresses. It still gets the endpoints, because drains wait for every node's
+  /// answer.
+  static MeshUpdate atLevel(int level, MeshUpdate update) {
+    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+      return update;
+    }
+    var older = update.toBuilder();
+    for (var service : older.getServicesBuilderList()) {
+      var open =
+          service.getPortsList().stream().filter(port -> port.getHostAddr().isEmpty()).toList();
+      service.clearPorts().addAllPorts(open);
+    }
+    return older.build();
   }
 
   /// Whether the task is an endpoint, ready or draining.

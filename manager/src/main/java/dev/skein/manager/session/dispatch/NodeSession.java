@@ -15,6 +15,9 @@ final class NodeSession {
   final long key;
   final String nodeId;
   final String id;
+  /// The feature level of the node's program.
+  int featureLevel;
+
   private long sequence;
   private final Map<String, AssignedTask> updated = new LinkedHashMap<>();
   private final List<String> removed = new ArrayList<>();

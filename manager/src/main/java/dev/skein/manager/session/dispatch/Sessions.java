@@ -132,7 +132,11 @@ final class Sessions {
   }
 
   void sendMesh(NodeSession session, List<MeshUpdate> parts) {
-    parts.forEach(part -> send(session, DispatcherMessage.newBuilder().setMesh(part)));
+    for (var part : parts) {
+      send(
+          session,
+          DispatcherMessage.newBuilder().setMesh(MeshTable.atLevel(session.featureLevel, part)));
+    }
   }
 
   void send(NodeSession session, DispatcherMessage.Builder message) {

@@ -28,6 +28,7 @@ import dev.skein.proto.v1.EngineDescription;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Leaving;
 import dev.skein.proto.v1.MeshEndpoint;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Protocol;
@@ -866,6 +867,30 @@ final class DispatcherCoreTest {
     var next = world.open("n1");
     assertThat(world.ended).doesNotContainKey(next).containsKey(last);
     assertThat(statusOf(world.open("n1")).getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+  }
+
+  @Test
+  void anOlderNodeLearnsOfNoPortWithAnAddressButOfItsEndpoints() {
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()).toBuilder());
+    world.service("local", ingress(5432).toBuilder().setHostAddr("127.0.0.1").build());
+    world.task("t1", "local", "n1", TASK_STATE_RUNNING);
+    var hello = AgentHello.newBuilder().setAddr("10.0.0.1");
+    hello.getDescriptionBuilder().setFeatureLevel(Features.PROGRAM);
+    var current = firstService(world.open("n1", hello));
+    assertThat(current.getPortsList()).hasSize(1);
+    var older = firstService(world.open("n2"));
+    assertThat(older.getPortsList()).isEmpty();
+    assertThat(older.getEndpointsList()).hasSize(1);
+  }
+
+  private MeshService firstService(long session) {
+    return world.sentTo(session).stream()
+        .filter(DispatcherMessage::hasMesh)
+        .findFirst()
+        .orElseThrow()
+        .getMesh()
+        .getServices(0);
   }
 
   @Test

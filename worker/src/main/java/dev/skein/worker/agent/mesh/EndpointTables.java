@@ -51,7 +51,10 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
               Ports.protocol(port),
               List.copyOf(behind.values()),
               service.hasHoldTime() ? Times.duration(service.getHoldTime()) : null,
-              port.getOptions()));
+              port.getOptions(),
+              port.getHostAddr().isEmpty()
+                  ? Set.of()
+                  : Set.of(InetAddress.ofLiteral(port.getHostAddr()))));
     }
     return new EndpointTables(tableOf(ports), unreachable);
   }
@@ -79,13 +82,20 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
     var behind = new LinkedHashMap<String, Endpoint>();
     first.endpoints().forEach(each -> behind.put(each.taskId(), each));
     second.endpoints().forEach(each -> behind.put(each.taskId(), each));
+    // A service lists a port once for each of its addresses.
+    var addresses = new HashSet<>(owner.addresses());
+    if (first.serviceId().equals(second.serviceId())) {
+      addresses.addAll(first.addresses());
+      addresses.addAll(second.addresses());
+    }
     return new PublishedPort(
         owner.serviceId(),
         owner.port(),
         owner.protocol(),
         List.copyOf(behind.values()),
         owner.holdTime(),
-        owner.options());
+        owner.options(),
+        addresses);
   }
 
   private static Endpoint endpoint(MeshEndpoint endpoint, PortConfig at) {

@@ -16,8 +16,7 @@ public record Conversion(StackContent content, List<Build> builds, List<Shipment
   /// Stands between a service's name and the number of a step of its `pre_start`.
   static final String HOOK = "-pre-";
 
-  /// Converts a project that was read without errors. The result is incomplete if `problems` then
-  /// has errors.
+  /// Converts a project. The result is incomplete if `problems` then has errors.
   public static Conversion of(Project project, String stack, Problems problems) {
     return new Converter(project, stack, problems).convert();
   }
@@ -27,10 +26,9 @@ public record Conversion(StackContent content, List<Build> builds, List<Shipment
     return stack + "_" + service.replace('.', '-');
   }
 
-  /// The names in the cluster of a service of the file and of the jobs of its `pre_start`; none if
-  /// the stack has no such service.
-  public List<String> withHooks(String stack, String service) {
-    var own = Pattern.quote(serviceName(stack, service)) + "(" + HOOK + "[0-9]+)?";
+  /// The full names of the jobs of a service's `pre_start`, and of the service itself.
+  public List<String> withHooks(String service) {
+    var own = Pattern.quote(service) + "(" + HOOK + "[0-9]+)?";
     return content.getServicesList().stream()
         .map(each -> each.getSpec().getName())
         .filter(name -> name.matches(own))

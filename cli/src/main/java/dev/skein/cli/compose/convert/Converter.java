@@ -23,9 +23,9 @@ import java.util.Map;
 /// Assembles the services of a stack from the parts that map their keys.
 final class Converter {
   private final Namespace namespace;
-  private final Problems problems;
+
   private final Setting root;
-  private final StackImages images;
+  private final StackBuilds images;
   private final StackNetworks networks;
   private final StackFiles secrets;
   private final StackFiles configs;
@@ -34,10 +34,10 @@ final class Converter {
   private final ServiceLinks links;
 
   Converter(Project project, String stack, Problems problems) {
-    this.problems = problems;
+
     namespace = new Namespace(stack, project);
     root = Setting.root(project.root(), problems);
-    images = new StackImages(namespace, root);
+    images = new StackBuilds(namespace, root);
     networks = new StackNetworks(namespace, root.get("networks"));
     secrets = new StackFiles(namespace, root.get("secrets"), SpecCheck.SECRET_BYTES);
     configs = new StackFiles(namespace, root.get("configs"), SpecCheck.CONFIG_BYTES);
@@ -49,14 +49,7 @@ final class Converter {
   Conversion convert() {
     UnmappedKeys.report(root);
     var specs = new LinkedHashMap<String, ServiceSpec.Builder>();
-    var faulty = new HashSet<String>();
-    for (var service : root.get("services").entries()) {
-      var errors = problems.errors().size();
-      specs.put(service.name(), spec(service));
-      if (problems.errors().size() > errors) {
-        faulty.add(service.name());
-      }
-    }
+    root.get("services").entries().forEach(service -> specs.put(service.name(), spec(service)));
     links.addAliases(specs);
     var content = StackContent.newBuilder();
     var names = new HashSet<String>();
@@ -69,7 +62,7 @@ final class Converter {
                   "two services would be named " + each.getSpec().getName() + ": rename one");
             }
             // The managers' rules find only the first mistake, which may have been reported.
-            if (!faulty.contains(key) && !service.has("provider")) {
+            if (!service.hasErrors()) {
               SpecCheck.problem(each.getSpec()).ifPresent(service::error);
             }
             content.addServices(each);

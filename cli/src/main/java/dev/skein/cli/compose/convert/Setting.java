@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /// A key of a project, which may be absent. A value that can't be read is reported with its place,
 /// and then counts as absent.
@@ -208,6 +209,12 @@ final class Setting {
 
   void error(String message) {
     problems.error(place(), path, message);
+  }
+
+  /// Whether the key, or one below it, has an error.
+  boolean hasErrors() {
+    var own = Pattern.compile(": " + Pattern.quote(path) + "[.:]");
+    return problems.errors().stream().anyMatch(own.asPredicate());
   }
 
   /// Warns, unless a key of the same name has had this warning.

@@ -39,7 +39,7 @@ final class UnmappedKeys {
     ignore("", "expose", "services in a network reach all of each other's ports");
     ignore("", "external_links", "join the other stack's network with `external: true`");
     ignore("", "gpus deploy.resources.reservations.devices", "list a GPU's files under devices");
-    ignore("", "mac_address networks.*.mac_address", "the cluster assigns addresses");
+    ignore("", "mac_address", "the cluster assigns addresses");
     ignore("", "pre_stop", "a task only gets its stop_signal");
     ignore("", "pull_refresh_after", "each deployment looks up the image's tag");
     ignore("", "userns_mode", "containers have the users of their node");
@@ -49,7 +49,10 @@ final class UnmappedKeys {
         "networks.*.",
         "ipv4_address ipv6_address link_local_ips",
         "the cluster assigns addresses, so reach the service by its name");
-    ignore("networks.*.", "interface_name priority gw_priority", "nodes set up the interfaces");
+    ignore(
+        "networks.*.",
+        "interface_name mac_address priority gw_priority",
+        "nodes set up the interfaces");
     ignore(
         "build.",
         "cache_from cache_to entitlements isolation no_cache_filter privileged provenance sbom"

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /// Maps `image`, `build` and `pull_policy`.
-final class StackImages {
+final class StackBuilds {
   /// Begins an additional context that is the image of another service.
   private static final String SERVICE = "service:";
 
@@ -25,7 +25,7 @@ final class StackImages {
   /// The builds by each of their tags.
   private final Map<ImageName, Build> byTag = new HashMap<>();
 
-  StackImages(Namespace namespace, Setting root) {
+  StackBuilds(Namespace namespace, Setting root) {
     this.namespace = namespace;
     this.root = root;
     for (var service : root.get("services").entries()) {
@@ -180,8 +180,8 @@ final class StackImages {
         .forEach((key, value) -> options.add("--label=" + key + "=" + value));
     build
         .get("ssh")
-        .texts()
-        .forEach(key -> options.add("--ssh=" + key.replaceFirst("^([^=]*): ", "$1=")));
+        .pairs()
+        .forEach((id, path) -> options.add("--ssh=" + id + (path.isEmpty() ? "" : "=" + path)));
     build
         .get("extra_hosts")
         .texts()

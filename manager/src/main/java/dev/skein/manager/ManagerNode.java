@@ -35,6 +35,7 @@ import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.manager.session.transfer.TransferService;
 import dev.skein.metrics.Metrics;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
@@ -182,6 +183,7 @@ public final class ManagerNode implements AutoCloseable {
             dispatcher,
             execs,
             execs.relay(),
+            new TransferService(store::state, raft::isLeader),
             auditTrail,
             new ControlService(
                 store,

@@ -93,11 +93,12 @@ final class NodeRequests implements LocalNode {
 
   @Override
   public void fetchBlobs(List<Blob> blobs) throws IOException {
-    for (var blob : blobs) {
-      if (!blobs().has(blob.getDigest())) {
-        throw new IOException("this node lacks " + blob.getDigest());
-      }
+    var present = node.member();
+    var worker = present == null ? null : present.worker();
+    if (worker == null) {
+      throw new IOException("this node's worker is not running");
     }
+    worker.transfers().holdings().fetch(blobs);
   }
 
   @Override

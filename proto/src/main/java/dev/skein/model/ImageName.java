@@ -72,6 +72,11 @@ public record ImageName(String host, String repository, String tag, String diges
         || first.chars().anyMatch(c -> c == '.' || c == ':' || Character.isUpperCase(c));
   }
 
+  /// The repository with its registry: `docker.io/library/nginx`.
+  public String fullRepository() {
+    return host + "/" + repository;
+  }
+
   /// What to ask the registry for.
   public String reference() {
     return digest.isEmpty() ? tag : digest;

@@ -17,6 +17,7 @@ import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.mesh.MeshDriver;
+import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.engine.ContainerNetworks;
@@ -28,6 +29,8 @@ import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
+import dev.skein.worker.transfer.TransferConfig;
+import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.VolumeOwners;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.BindableService;
@@ -73,6 +76,7 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeDescriber describer;
   private final List<String> formerNodeIds;
   private final ImageService images;
+  private final Transfers transfers;
   private final NodeEngine engine;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
@@ -87,11 +91,18 @@ public final class WorkerNode implements AutoCloseable {
   ///
   /// @throws IOException if the directory can't be used, or the system lacks something that
   ///     the runtimes need
-  public WorkerNode(WorkerConfig config, ManagerConnector connector, AgentListener listener)
+  public WorkerNode(
+      WorkerConfig config,
+      TransferConfig transfer,
+      ManagerConnector connector,
+      AgentListener listener)
       throws IOException {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());
+    var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
+    transfers = new Transfers(transfer, config.directory(), leader);
+    runtimes.containers().useTransfers(transfers);
     formerNodeIds =
         VolumeOwners.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
@@ -138,16 +149,22 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofVirtual()
             .name("node-description")
             .unstarted(() -> repeat(DESCRIBE_PERIOD, this::describeAnew));
-    images =
-        new ImageService(
-            runtimes.containers(),
-            new ImageQuestions(() -> Optional.ofNullable(present()).flatMap(Agent::leader)),
-            config.clock());
+    images = new ImageService(runtimes.containers(), new ImageQuestions(leader), config.clock());
     imageCollector =
         Thread.ofVirtual()
             .name("image-collector")
-            .unstarted(() -> repeat(DISK_CHECK_PERIOD, images::relieveDisk));
+            .unstarted(() -> repeat(DISK_CHECK_PERIOD, this::tendImages));
     local = new LocalServer(localServices());
+  }
+
+  private void tendImages() {
+    transfers.tend();
+    images.relieveDisk();
+  }
+
+  /// This node's exchange of blobs with the others.
+  public Transfers transfers() {
+    return transfers;
   }
 
   private List<BindableService> localServices() {
@@ -191,6 +208,7 @@ public final class WorkerNode implements AutoCloseable {
       networks.start();
       agent.complete(made);
       engine.attach(made);
+      made.onHoldings(transfers::sessionBegan, transfers.holdings()::check);
       made.start();
     } catch (IOException e) {
       agent.completeExceptionally(e);
@@ -351,6 +369,7 @@ public final class WorkerNode implements AutoCloseable {
   /// Reports the agent, the tasks and the mesh. Blocks while it reads the kernel's counters.
   public void report(Metrics metrics) {
     tell(present -> present.metrics().report(metrics));
+    transfers.report(metrics);
     tasks().values().forEach(task -> UsageMetrics.task(metrics, task, this::usage));
     UsageMetrics.mesh(metrics, mesh, Objects.requireNonNullElse(driver.applied(), List.of()));
   }
@@ -392,6 +411,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     closed = true;
     local.close();
+    transfers.close();
     engine.close();
     LockSupport.unpark(watcher);
     LockSupport.unpark(meter);

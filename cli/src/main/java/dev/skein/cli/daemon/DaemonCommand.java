@@ -14,6 +14,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.value.Quantity;
 import dev.skein.host.jvm.Carriers;
 import dev.skein.host.jvm.IdleMemory;
 import dev.skein.host.process.Priority;
@@ -26,6 +27,7 @@ import dev.skein.state.ratis.RatisLogging;
 import dev.skein.state.seal.BoringSsl;
 import dev.skein.worker.GenericResources;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.transfer.TransferConfig;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -75,6 +77,17 @@ public final class DaemonCommand implements CommandProvider {
                 "host:port",
                 "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
                 DaemonCommand::listenAddress),
+            Flag.of(
+                "transfer-port",
+                "port",
+                "TCP port on which other nodes get images (default 7946); if it is taken, a free"
+                    + " one",
+                DaemonCommand::port),
+            Flag.of(
+                "transfer-rate",
+                "bytes",
+                "Limit for sending images to other nodes, per second, such as 50m (default none)",
+                Quantity::bytes),
             Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
             Flag.bool(
                 "allow-privileged",
@@ -161,9 +174,19 @@ public final class DaemonCommand implements CommandProvider {
         genericResources(arguments),
         dockerSocket(context, arguments),
         arguments.is("allow-privileged"),
+        requireNonNullElse(
+            arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
+        requireNonNullElse(arguments.get("transfer-rate", Long.class), 0L),
         !arguments.is("no-remote-upgrade"),
         arguments.is("force-new-cluster"),
         programs(context));
+  }
+
+  private static Integer port(String text) {
+    if (!text.matches("[0-9]{1,5}") || Integer.parseInt(text) > 65_535) {
+      throw new IllegalArgumentException("must be a port from 1 to 65535, or 0 for any free one");
+    }
+    return Integer.valueOf(text);
   }
 
   private static DockerSocket.Mode dockerSocket(CommandContext context, Arguments arguments) {
@@ -193,7 +216,7 @@ public final class DaemonCommand implements CommandProvider {
             ? Path.of(given).toAbsolutePath()
             : switch (context.ownEndpoint()) {
               case Endpoint.Unix unix -> Path.of(unix.path()).toAbsolutePath();
-              case Endpoint.Tcp _ ->
+              default ->
                   throw new UsageException(
                       "the daemon serves a unix socket; for TCP see --api-listen");
             };

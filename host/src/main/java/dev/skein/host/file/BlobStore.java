@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.skein.model.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -17,7 +18,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Files that are named by their digests, such as the manifests and layers of images. A blob
 /// appears only when it is complete, verified and on the disk. The directory is made by the first
@@ -97,6 +98,10 @@ public final class BlobStore {
     return directory.resolve(digest.substring(ALGORITHM.length()));
   }
 
+  private Path partial(String digest, int writer) {
+    return Path.of(file(digest) + "." + writer + PARTIAL);
+  }
+
   public boolean has(String digest) {
     return Files.exists(file(digest));
   }
@@ -110,13 +115,37 @@ public final class BlobStore {
   ///
   /// @throws NoSuchFileException if the blob is not here
   public InputStream open(String digest, long offset) throws IOException {
-    var channel = FileChannel.open(file(digest), READ);
+    return open(file(digest), offset);
+  }
+
+  private static InputStream open(Path file, long offset) throws IOException {
+    var channel = FileChannel.open(file, READ);
     try {
       return Channels.newInputStream(channel.position(offset));
     } catch (IOException | RuntimeException e) {
       channel.close();
       throw e;
     }
+  }
+
+  /// As [#open], but also of a blob that is being written, whose end then moves on. Null if there
+  /// is neither.
+  public @Nullable InputStream openGrowing(String digest, long offset) throws IOException {
+    // The partial file first, as it may become the blob at any time.
+    for (var path :
+        has(digest) ? List.of(file(digest)) : List.of(partial(digest, 0), file(digest))) {
+      try {
+        return open(path, offset);
+      } catch (NoSuchFileException _) {
+        // The other one may exist.
+      }
+    }
+    return null;
+  }
+
+  /// Whether anything was ever written.
+  public boolean exists() {
+    return Files.isDirectory(directory);
   }
 
   /// Marks a blob as used, which keeps it from the collection for a while. Returns whether it is
@@ -132,7 +161,7 @@ public final class BlobStore {
 
   /// Reads a blob and removes it if it is damaged. Returns whether it is here and sound.
   public boolean verify(String digest) throws IOException {
-    var hash = sha256();
+    var hash = Sha256.create();
     try (var channel = FileChannel.open(file(digest), READ)) {
       hashAll(channel, hash);
     } catch (NoSuchFileException _) {
@@ -168,15 +197,14 @@ public final class BlobStore {
   ///
   /// @param size for an early [NoRoom]; negative if it is not known
   public Partial resume(String digest, long size) throws IOException {
-    var name = file(digest).getFileName();
-    if (!Files.isDirectory(directory)) {
+    if (!exists()) {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
       sync(directory.resolve(".."));
     }
     for (var writer = 0; ; writer++) {
-      var path = directory.resolve(name + "." + writer + PARTIAL);
+      var path = partial(digest, writer);
       if (WRITTEN.add(path)) {
         try {
           requireRoom(digest, size - (Files.exists(path) ? Files.size(path) : 0));
@@ -204,7 +232,7 @@ public final class BlobStore {
     private final String digest;
     private final Path path;
     private final FileChannel channel;
-    private final MessageDigest hash = sha256();
+    private final MessageDigest hash = Sha256.create();
     private long offset;
 
     private Partial(String digest, Path path) throws IOException {
@@ -334,14 +362,6 @@ public final class BlobStore {
 
   private static String text(MessageDigest hash) {
     return ALGORITHM + HexFormat.of().formatHex(hash.digest());
-  }
-
-  private static MessageDigest sha256() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
-    }
   }
 
   private static void sync(Path directory) throws IOException {

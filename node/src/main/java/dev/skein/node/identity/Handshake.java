@@ -7,9 +7,15 @@ import io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.NettySslContextServerCredentials;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContextBuilder;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /// TLS settings between nodes: TLS 1.3 only, with certificates in every handshake.
@@ -46,6 +52,28 @@ final class Handshake {
     } catch (SSLException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /// Makes the handshake on a connected socket. Both ends must show a certificate.
+  static SSLSocket between(Socket socket, boolean calling, KeyManager keys, ChainTrust trust)
+      throws IOException {
+    SSLContext context;
+    try {
+      context = SSLContext.getInstance(PROTOCOL);
+      context.init(new KeyManager[] {keys}, new TrustManager[] {trust}, null);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+    // A context of its own knows no earlier session, and this one is not worth a ticket.
+    context.getServerSessionContext().setSessionTimeout((int) LONGER_THAN_TICKETS.toSeconds());
+    var host = socket.getInetAddress().getHostAddress();
+    var secured =
+        (SSLSocket) context.getSocketFactory().createSocket(socket, host, socket.getPort(), true);
+    secured.setUseClientMode(calling);
+    secured.setNeedClientAuth(true);
+    secured.setEnabledProtocols(new String[] {PROTOCOL});
+    secured.startHandshake();
+    return secured;
   }
 
   private static SslContextBuilder configure(SslContextBuilder builder) {

@@ -1,6 +1,8 @@
 package dev.skein.node.identity;
 
+import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.worker.transfer.PeerTls;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
 import java.net.Socket;
@@ -59,6 +61,15 @@ public final class NodeTls {
   /// Trusts only managers of this cluster, as client and as server: for Raft.
   public X509ExtendedTrustManager managersOnly() {
     return new ManagerTrust();
+  }
+
+  /// For transfers between any two members.
+  public PeerTls peers() {
+    return (socket, calling) -> {
+      var secured = Handshake.between(socket, calling, keyManager(), new MemberTrust());
+      var certificate = (X509Certificate) secured.getSession().getPeerCertificates()[0];
+      return new PeerTls.Secured(secured, NodeSubject.of(certificate).nodeId());
+    };
   }
 
   public X509ExtendedKeyManager keyManager() {
@@ -178,6 +189,22 @@ public final class NodeTls {
       if (subject.role() != NodeRole.NODE_ROLE_MANAGER) {
         throw TrustedSubject.notAManager(subject);
       }
+    }
+  }
+
+  /// Trusts members of this cluster with valid certificates.
+  private final class MemberTrust extends ChainTrust {
+    @Override
+    void checkClient(X509Certificate certificate) throws CertificateException {
+      checkServer(certificate);
+    }
+
+    @Override
+    void checkServer(X509Certificate certificate) throws CertificateException {
+      var present = identity;
+      var _ =
+          TrustedSubject.of(
+              certificate, present.roots(), present.subject().clusterId(), clock.instant());
     }
   }
 

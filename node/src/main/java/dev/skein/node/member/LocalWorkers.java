@@ -15,8 +15,11 @@ import dev.skein.worker.WorkerNode;
 import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.runtime.DockerSocket;
+import dev.skein.worker.transfer.PeerTls;
+import dev.skein.worker.transfer.TransferConfig;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
@@ -65,9 +68,20 @@ public final class LocalWorkers {
   }
 
   /// Creates a worker, not yet started, that takes over the tasks running here.
-  WorkerNode create(NodeRecord record, ManagerConnector managers, AgentListener listener)
+  WorkerNode create(
+      NodeRecord record, PeerTls tls, ManagerConnector managers, AgentListener listener)
       throws IOException {
-    var worker = new WorkerNode(config(record, files.daemonId(record)), managers, listener);
+    var config = config(record, files.daemonId(record));
+    var host =
+        config.everyAddress() ? InetAddress.getByName(record.getListenAddr()) : config.address();
+    var transfer =
+        new TransferConfig(
+            new InetSocketAddress(host, options.transferPort()),
+            options.transferRate(),
+            tls,
+            SystemClock.WALL,
+            SystemClock.NANOS);
+    var worker = new WorkerNode(config, transfer, managers, listener);
     names.close();
     return worker;
   }

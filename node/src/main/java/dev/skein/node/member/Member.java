@@ -166,7 +166,7 @@ public final class Member implements AutoCloseable {
   /// Starts the worker: it takes over the tasks running here and looks for a manager.
   public void start() throws IOException {
     renewer.start();
-    var started = workers.create(record(), channels::now, new Session());
+    var started = workers.create(record(), tls.peers(), channels::now, new Session());
     worker = started;
     reportRoots();
     var _ = checkAddresses();

@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// @param genericResources resources besides CPU and memory, for reservations
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
+/// @param transferPort where other nodes get images; 0 for any free port
+/// @param transferRate bytes per second that the node sends them at most; 0 for no limit
 /// @param remoteUpgrade whether managers may replace this node's program
 /// @param forceNewCluster whether a manager with a damaged log goes on alone with the intact part
 /// @param programs directories to search for tasks' programs, after the system's
@@ -33,6 +35,8 @@ public record DaemonOptions(
     List<GenericResource> genericResources,
     DockerSocket.Mode dockerSocket,
     boolean allowPrivileged,
+    int transferPort,
+    long transferRate,
     boolean remoteUpgrade,
     boolean forceNewCluster,
     List<Path> programs) {}

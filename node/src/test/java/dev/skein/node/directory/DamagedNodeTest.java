@@ -113,6 +113,8 @@ final class DamagedNodeTest {
             List.of(),
             DockerSocket.Mode.NEVER,
             false,
+            0,
+            0,
             false,
             false,
             List.of()),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.system.client.Docker;
+import dev.skein.system.client.Scraped;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
@@ -11,6 +12,7 @@ import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Script;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.PrivateRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -202,6 +205,63 @@ class ImageStoryTest {
 
   @Test
   @Order(6)
+  void oneNodeDownloadsAnImageForAllAndKeepsItsLayersAsLongAsTheImage() throws Exception {
+    var layer = Layers.random(home.resolve("top"), 3 << 20, new Random(1));
+    var shared =
+        registry.push(
+            "team/shared",
+            "1",
+            Map.of("Cmd", List.of("sleep", "1000"), "StopSignal", "SIGKILL"),
+            List.of(CLUSTER.sandbox().layer(), layer));
+    manager.ok(
+        "service",
+        "create",
+        "-q",
+        "--name=shared",
+        "--mode=global",
+        "--with-registry-auth",
+        shared);
+
+    // The configuration and two layers.
+    Await.until(
+        "the registry has logged them",
+        SOON,
+        () ->
+            assertThat(registry.log().lines())
+                .filteredOn(line -> line.matches(".*\"GET /v2/team/shared/blobs/.*\" 20[06] .*"))
+                .hasSize(3));
+    assertThat(received("m1") + received("w1")).isGreaterThan(3 << 20);
+    assertThat(cachedLayers()).hasSize(3);
+
+    manager.ok("service", "rm", "shared");
+    Await.until(
+        "the layers go with the image",
+        SOON,
+        () -> {
+          CLUSTER.nodes().forEach(node -> node.cli().ok("image", "prune", "-af"));
+          assertThat(cachedLayers()).isEmpty();
+        });
+  }
+
+  private static double received(String node) throws IOException {
+    return Scraped.by(CLUSTER.node(node).client()).sum("skein_transfer_received_bytes_total");
+  }
+
+  private static List<Path> cachedLayers() throws IOException {
+    var cached = new ArrayList<Path>();
+    for (var node : CLUSTER.nodes()) {
+      var layers = node.data().resolve("worker/layers");
+      if (Files.exists(layers)) {
+        try (var files = Files.walk(layers)) {
+          files.filter(Files::isRegularFile).forEach(cached::add);
+        }
+      }
+    }
+    return cached;
+  }
+
+  @Test
+  @Order(7)
   void aLogoutEndsTheUsersPulls() {
     manager.ok("image", "pull", image);
     manager.ok("logout", registry.host());
@@ -210,7 +270,7 @@ class ImageStoryTest {
 
   /// Only the shipped jars show this: their build removes a provider that other tests have.
   @Test
-  @Order(7)
+  @Order(9)
   void keysInTheirTraditionalFormsServeTheApiTheClientAndRegistries() throws Exception {
     var node = CLUSTER.node("w1");
     var keys = Files.createDirectory(home.resolve("keys"));

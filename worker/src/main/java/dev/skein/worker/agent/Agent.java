@@ -83,6 +83,8 @@ public final class Agent implements AutoCloseable {
   private Consumer<Node> nodeListeners;
   private BiConsumer<String, Channel> invitations = (_, _) -> {};
   private BiConsumer<String, HealthState> healthListener = (_, _) -> {};
+  private Runnable sessionBegan = () -> {};
+  private Runnable holdingsChanged = () -> {};
   private volatile boolean closed;
   private volatile long turnedAtNanos;
 
@@ -163,6 +165,13 @@ public final class Agent implements AutoCloseable {
   /// Adds a listener for this node's own object. It must not block. Call this before [#start].
   public void onNode(Consumer<Node> another) {
     nodeListeners = nodeListeners.andThen(another);
+  }
+
+  /// Sets the listeners for the start of each session, and for changes of the images that this node
+  /// is to hold. They must not block. Call this before [#start].
+  public void onHoldings(Runnable began, Runnable changed) {
+    sessionBegan = began;
+    holdingsChanged = changed;
   }
 
   /// Sets the listener for changes of a task's health. It must not block. Call this before
@@ -433,6 +442,12 @@ public final class Agent implements AutoCloseable {
         var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
         var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
         network.update(message.getNetworks(), () -> session.send(answer));
+      }
+      if (message.hasAccepted()) {
+        sessionBegan.run();
+      }
+      if (message.hasHoldingsChanged()) {
+        holdingsChanged.run();
       }
       if (message.hasReportRequest()) {
         listener.reportWanted(message.getReportRequest(), session.channel());

@@ -32,7 +32,7 @@ public final class Registry implements AutoCloseable {
   static final int ATTEMPTS = 5;
 
   /// Docker's limit for a manifest; configurations of images get the same.
-  static final int DOCUMENT_BYTES_MAX = 4 << 20;
+  public static final int DOCUMENT_BYTES_MAX = 4 << 20;
 
   private static final Map<String, String> MANIFESTS =
       Map.of("Accept", String.join(",", MANIFEST_TYPES));

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.ImageRecordsGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.ReportsGrpc;
+import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.UpgradesGrpc;
 import java.util.Map;
 
@@ -28,6 +29,7 @@ enum AccessPolicy {
           Map.entry(CheckupGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ReportsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(DispatcherGrpc.SERVICE_NAME, MEMBERS),
+          Map.entry(TransfersGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(UpgradesGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(NodeUpgradesGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ImageRecordsGrpc.SERVICE_NAME, MANAGERS),

@@ -31,6 +31,7 @@ import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.oci.Confinement;
 import dev.skein.worker.runtime.oci.MountedImage;
 import dev.skein.worker.runtime.oci.TaskMounts;
+import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.CopyUp;
 import dev.skein.worker.volume.StagedMounts;
 import dev.skein.worker.volume.VolumeStore;
@@ -73,6 +74,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   private final ContainerAccess access;
   private final AtomicLong named = new AtomicLong();
   private @Nullable ImageStore images;
+  private volatile @Nullable Transfers transfers;
 
   private ContainerRuntime(ContainerRuntimeConfig config, TaskServices services)
       throws IOException {
@@ -170,6 +172,16 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     logins = source;
   }
 
+  /// Lets pulls take blobs from other nodes. Call this before the first pull.
+  public void useTransfers(Transfers between) {
+    transfers = between;
+  }
+
+  /// Null outside a swarm.
+  @Nullable Transfers transfers() {
+    return transfers;
+  }
+
   /// Whether this node has ever used containerd for an image.
   boolean hasImages() {
     return Files.exists(socketNote);
@@ -181,7 +193,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
       SetAside.unlessDirectory(services.tasksDirectory());
       CheckedFile.write(socketNote, socket, true);
-      images = new ImageStore(engine.containerd(), registries, services.clock());
+      images = new ImageStore(engine.containerd(), registries, transfers, services.clock());
     }
     return images;
   }

@@ -47,6 +47,11 @@ final class ContainerdException extends IOException {
     return code == Status.Code.UNAVAILABLE && String.valueOf(getMessage()).contains(" locked");
   }
 
+  /// Whether written content did not have the digest that it was to have.
+  boolean isWrongContent() {
+    return String.valueOf(getMessage()).contains("unexpected commit digest");
+  }
+
   /// Whether the call may have been done although it failed.
   boolean isUnknown() {
     return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;

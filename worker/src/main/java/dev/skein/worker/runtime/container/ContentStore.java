@@ -95,8 +95,14 @@ record ContentStore(Containerd containerd) {
   /// Stores a file unless it is there.
   ///
   /// @param labels keep what it refers to from the garbage collection
+  /// @param anew whether to discard what an earlier call has written of it
   /// @param written told how many bytes came in, each time some did
-  void write(Descriptor file, Map<String, String> labels, Source source, LongConsumer written)
+  void write(
+      Descriptor file,
+      Map<String, String> labels,
+      boolean anew,
+      Source source,
+      LongConsumer written)
       throws IOException {
     var call =
         containerd.converse(
@@ -109,7 +115,8 @@ record ContentStore(Containerd containerd) {
             .setTotal(file.getSize())
             .setExpected(file.getDigest());
     try {
-      var offset = exchange(call, request.setAction(WriteAction.STAT).build());
+      var present = exchange(call, request.setAction(WriteAction.STAT).build());
+      var offset = anew ? 0 : present;
       written.accept(offset);
       if (offset < file.getSize()) {
         try (var body = source.from(offset)) {

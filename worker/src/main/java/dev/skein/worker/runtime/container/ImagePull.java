@@ -7,8 +7,9 @@ import dev.skein.containerd.CommitSnapshotRequest;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.LeaseResource;
 import dev.skein.model.ImageName;
-import dev.skein.worker.registry.Registry;
+import dev.skein.worker.registry.ImageSource;
 import dev.skein.worker.registry.RegistryException;
+import dev.skein.worker.transfer.PushedImage;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;
@@ -36,7 +37,7 @@ record ImagePull(
     Containerd containerd,
     String id,
     ImageName name,
-    Registry registry,
+    ImageSource source,
     InstantSource clock,
     Consumer<String> progress) {
 
@@ -56,9 +57,9 @@ record ImagePull(
   /// Pulls and unpacks the image, and returns what its name stands for.
   Descriptor run() throws IOException {
 
-    var remote = new RemoteImage(name, registry);
+    var remote = new RemoteImage(name, source);
     var top = remote.top();
-    progress.accept("pulling " + name);
+    progress.accept("pulling " + name + (source instanceof PushedImage ? " from the cluster" : ""));
     var path = remote.path(top);
     var manifest = path.getLast();
     var config = remote.config(manifest);
@@ -81,6 +82,7 @@ record ImagePull(
         content.write(
             document.descriptor(),
             Map.of(label, referent),
+            false,
             offset -> document.bytes().substring((int) offset).newInput(),
             _ -> {});
         return;
@@ -164,22 +166,31 @@ record ImagePull(
       var content = new ContentStore(containerd);
       var furthest = 0L;
       var failures = 0;
+      var anew = false;
+      var blob = RemoteImage.blob(layer);
       while (true) {
         var here = new AtomicLong();
         try {
           content.write(
               layer,
               Map.of(),
-              offset -> registry.layer(layer.getDigest(), offset),
+              anew,
+              offset -> source.layer(blob, offset),
               count -> loaded.accept(here.addAndGet(count)));
           loaded.accept(layer.getSize());
           return;
         } catch (ContainerdException e) {
-          awaitOtherPull(e);
+          if (e.isWrongContent() && source.wasWrong(blob)) {
+            anew = true;
+          } else {
+            awaitOtherPull(e);
+          }
         } catch (IOException e) {
+          anew &= here.get() == 0;
           failures = here.get() > furthest ? 0 : failures + 1;
           furthest = Math.max(furthest, here.get());
           if (e instanceof RegistryException
+              || e instanceof ImageSource.Exhausted
               || failures == ATTEMPTS
               || Thread.currentThread().isInterrupted()) {
             throw e;

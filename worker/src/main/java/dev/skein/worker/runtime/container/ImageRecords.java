@@ -90,6 +90,15 @@ final class ImageRecords {
     return document;
   }
 
+  /// The digests of an image's configuration and packed layers.
+  List<String> blobs(ImageName name, String digest) throws IOException {
+    var manifest = manifest(new ContentStore(containerd), name, digest);
+    return Stream.concat(
+            Stream.of(Manifests.config(manifest, name)), Manifests.layers(manifest, name).stream())
+        .map(Descriptor::getDigest)
+        .toList();
+  }
+
   /// The manifest for this machine. A pull keeps only the indexes that lead to it.
   private static JsonObject manifest(ContentStore content, ImageName name, String digest)
       throws IOException {

@@ -13,13 +13,17 @@ import dev.skein.proto.v1.RegistryRequest;
 import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.local.Calls;
 import dev.skein.worker.registry.RegistryException;
+import dev.skein.worker.transfer.LayerCache;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -48,10 +52,18 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   private static final int LINES_MAX = 16;
 
+  /// For so long after its download, other nodes are likely to ask for a layer.
+  private static final Duration PULL_UNDER_WAY = Duration.ofMinutes(2);
+
+  /// How often the layers of failed pulls leave the cache.
+  private static final Duration LAYERS_PERIOD = Duration.ofHours(1);
+
   private final ContainerRuntime runtime;
   private final ImageDemand demand;
   private final InstantSource clock;
   private final int pressurePercent = pressurePercent(System.getenv(PRESSURE_VARIABLE));
+
+  private volatile Instant layersDue = Instant.MIN;
 
   /// From now on the runtime gets its tasks' logins from `demand` too.
   public ImageService(ContainerRuntime runtime, ImageDemand demand, InstantSource clock) {
@@ -79,11 +91,51 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
   public void relieveDisk() {
     try {
       if (diskPercent().orElse(0) > pressurePercent) {
+        // The cache first: other nodes can do without it.
+        collectLayers(Set::of, PULL_UNDER_WAY);
         inventory().relieve(pressurePercent, clock.instant());
+      }
+      if (clock.instant().isAfter(layersDue)) {
+        layersDue = clock.instant().plus(LAYERS_PERIOD);
+        collectLayers(this::layersOfImages, LAYERS_PERIOD);
       }
     } catch (IOException e) {
       LOG.warn("cannot look after the disk of images: {}", e.getMessage());
     }
+  }
+
+  private interface Needed {
+    Set<String> keys() throws IOException;
+  }
+
+  /// Removes the layers that this node has kept for others, unless they are needed or young.
+  private void collectLayers(Needed needed, Duration age) throws IOException {
+    var transfers = runtime.transfers();
+    if (transfers != null && transfers.cache().exists()) {
+      transfers.cache().retain(needed.keys(), transfers.wallTime().minus(age));
+    }
+  }
+
+  private Set<String> layersOfImages() throws IOException {
+    var records = runtime.images().records();
+    var keys = new HashSet<String>();
+    for (var image : records.all()) {
+      try {
+        for (var blob : records.blobs(image.names().getFirst(), image.id())) {
+          image.names().forEach(name -> keys.add(LayerCache.key(name.fullRepository(), blob)));
+        }
+      } catch (IOException e) {
+        LOG.debug("the layers of {} are not known: {}", image.id(), e.getMessage());
+      }
+    }
+    return keys;
+  }
+
+  private ImageRemoval withLayers(ImageRemoval removal) throws IOException {
+    if (removal.getImagesDeletedCount() > 0) {
+      collectLayers(this::layersOfImages, Duration.ZERO);
+    }
+    return removal;
   }
 
   /// How full the disk of images is, from 0 to 100; empty on a node without images.
@@ -124,7 +176,8 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   @Override
   public void remove(ImageRef image, StreamObserver<ImageRemoval> caller) {
-    Calls.answer(caller, () -> inventoryWith(image).remove(image.getRef(), image.getForce()));
+    Calls.answer(
+        caller, () -> withLayers(inventoryWith(image).remove(image.getRef(), image.getForce())));
   }
 
   @Override
@@ -133,7 +186,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
         caller,
         () ->
             runtime.hasImages()
-                ? inventory().prune(query.getFiltersList(), clock.instant())
+                ? withLayers(inventory().prune(query.getFiltersList(), clock.instant()))
                 : ImageRemoval.getDefaultInstance());
   }
 

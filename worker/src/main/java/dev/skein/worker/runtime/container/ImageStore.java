@@ -1,10 +1,14 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.CreateLeaseRequest;
+import dev.skein.host.file.BlobStore;
 import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Location;
 import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.worker.registry.ImageSource;
 import dev.skein.worker.registry.Registries;
-import dev.skein.worker.registry.Registry;
+import dev.skein.worker.transfer.LocalImage;
+import dev.skein.worker.transfer.Transfers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -37,11 +41,18 @@ final class ImageStore {
   private final Containerd containerd;
   private final ImageRecords records;
   private final Registries registries;
+  private final @Nullable Transfers transfers;
   private final InstantSource clock;
   private final Map<String, Pull> pulls = new ConcurrentHashMap<>();
   private final AtomicLong leases = new AtomicLong();
 
-  ImageStore(Containerd containerd, Registries registries, InstantSource clock) {
+  /// @param transfers null outside a swarm
+  ImageStore(
+      Containerd containerd,
+      Registries registries,
+      @Nullable Transfers transfers,
+      InstantSource clock) {
+    this.transfers = transfers;
     this.containerd = containerd;
     this.records = new ImageRecords(containerd);
     this.registries = registries;
@@ -82,8 +93,10 @@ final class ImageStore {
     }
   }
 
-  /// The image, unpacked. A tag is looked up at the registry each time; a digest that is here costs
-  /// no call to it. An interrupted caller stops waiting; the last one cancels the pull.
+  /// The image, unpacked. A tag is looked up each time, in the cluster and then at the registry; a
+  /// digest that is here costs no call.
+  ///
+  /// An interrupted caller stops waiting; the last one cancels the pull.
   ///
   /// @throws IOException with the reason for the user
   Image current(ImageName name, Waiter waiter) throws IOException {
@@ -142,18 +155,51 @@ final class ImageStore {
     if (here != null && !name.digest().isEmpty()) {
       return here;
     }
-    try (var registry =
-        registries.open(
-            name, () -> waiters.stream().map(each -> each.login.get()).toList(), PATIENCE)) {
-      if (here != null && registry.currentDigest().equals(here.id())) {
-        return here;
+    return read(
+        name,
+        () -> waiters.stream().map(each -> each.login.get()).toList(),
+        source -> {
+          if (here != null && source.currentDigest().equals(here.id())) {
+            return here;
+          }
+          return pull(name, source, line -> waiters.forEach(each -> each.progress.accept(line)));
+        });
+  }
+
+  /// What is done with an image's source while that is open.
+  @FunctionalInterface
+  interface Reading<T> {
+    T read(ImageSource source) throws IOException;
+  }
+
+  /// Reads the cluster's image of this name, or else the registry's with this node's own login.
+  <T> T read(ImageName name, Reading<T> work) throws IOException {
+    return read(name, List::of, work);
+  }
+
+  private <T> T read(ImageName name, Supplier<List<RegistryAuth>> logins, Reading<T> work)
+      throws IOException {
+    var location = transfers == null ? Location.getDefaultInstance() : transfers.locate(name);
+    if (transfers != null && location.getBlobsCount() > 0) {
+      try (var pushed = transfers.pushed(name, location)) {
+        return work.read(pushed);
       }
-      return pull(
-          name, registry, progress -> waiters.forEach(each -> each.progress.accept(progress)));
+    }
+    try (var registry = registries.open(name, logins, PATIENCE);
+        var shared =
+            transfers != null && location.getShared() ? transfers.pulled(name, registry) : null) {
+      return work.read(shared == null ? ImageSource.of(registry) : shared);
     }
   }
 
-  private Image pull(ImageName name, Registry registry, Consumer<String> progress)
+  /// Unpacks and records an image whose blobs are all in a store.
+  ///
+  /// @param name with its digest
+  Image install(ImageName name, BlobStore blobs) throws IOException {
+    return pull(name, new LocalImage(blobs), _ -> {});
+  }
+
+  private Image pull(ImageName name, ImageSource source, Consumer<String> progress)
       throws IOException {
     var lease = "pull-%d-%d".formatted(clock.instant().toEpochMilli(), leases.incrementAndGet());
     containerd.createNamespace();
@@ -164,7 +210,7 @@ final class ImageStore {
             .putLabels("containerd.io/gc.expire", clock.instant().plus(LEASE).toString())
             .build());
     try {
-      var pull = new ImagePull(containerd.under(lease), lease, name, registry, clock, progress);
+      var pull = new ImagePull(containerd.under(lease), lease, name, source, clock, progress);
       var target = pull.run();
       var image = records.unpacked(name, target.getDigest());
       if (image == null) {

@@ -5,15 +5,21 @@ import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.skein.containerd.Descriptor;
 import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.ResolvedImage;
+import dev.skein.worker.registry.ImageSource;
 import dev.skein.worker.registry.Registry;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// The documents of an image at its registry.
-record RemoteImage(ImageName name, Registry registry) {
+/// The documents of an image that is not unpacked yet.
+record RemoteImage(ImageName name, ImageSource source) {
+  RemoteImage(ImageName name, Registry registry) {
+    this(name, ImageSource.of(registry));
+  }
+
   /// A document as it came, whose digest is known to be right.
   record Document(ByteString bytes, JsonObject json, Descriptor descriptor) {}
 
@@ -42,7 +48,7 @@ record RemoteImage(ImageName name, Registry registry) {
 
   /// @param digest that it must have, or "" for any
   private Document manifest(String reference, String digest) throws IOException {
-    return registry.manifest(reference, (bytes, type) -> document(bytes, type, digest));
+    return source.manifest(reference, (bytes, type) -> document(bytes, type, digest));
   }
 
   private Document document(byte[] bytes, String type, String expected) throws IOException {
@@ -58,15 +64,21 @@ record RemoteImage(ImageName name, Registry registry) {
     if (!Registry.MANIFEST_TYPES.contains(type)
         && json.get("mediaType") instanceof JsonPrimitive own) {
       descriptor.setMediaType(own.getAsString());
+    } else if (type.isEmpty()) {
+      // Only OCI's documents may leave it out.
+      descriptor.setMediaType(Registry.MANIFEST_TYPES.get(Manifests.isIndex(json) ? 0 : 1));
     }
     return new Document(ByteString.copyFrom(bytes), json, descriptor.build());
   }
 
   Document config(Document manifest) throws IOException {
     var wanted = Manifests.config(manifest.json, name);
-    return registry.config(
-        wanted.getDigest(),
-        (bytes, _) -> document(bytes, wanted.getMediaType(), wanted.getDigest()));
+    return source.config(
+        blob(wanted), (bytes, _) -> document(bytes, wanted.getMediaType(), wanted.getDigest()));
+  }
+
+  static Blob blob(Descriptor file) {
+    return Blob.newBuilder().setDigest(file.getDigest()).setSize(file.getSize()).build();
   }
 
   /// The image's digest and platforms.

@@ -1,0 +1,59 @@
+package dev.skein.worker.registry;
+
+import dev.skein.proto.v1.Blob;
+import java.io.IOException;
+import java.io.InputStream;
+
+/// Where one pull gets the parts of its image. Thread-safe; calls block.
+public interface ImageSource {
+  /// The digest that the image's tag has now, or "" if only its manifest tells.
+  default String currentDigest() throws IOException {
+    return "";
+  }
+
+  /// The manifest or index of a tag or digest.
+  <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException;
+
+  /// An image's configuration.
+  <T> T config(Blob config, Registry.Reader<T> reader) throws IOException;
+
+  /// A layer from `offset` on. The caller checks its digest.
+  InputStream layer(Blob layer, long offset) throws IOException;
+
+  /// Tells that a layer had another digest. Returns whether to read it again from its start.
+  default boolean wasWrong(Blob layer) throws IOException {
+    return false;
+  }
+
+  /// The source has tried all that it can, so asking it again is of no use.
+  final class Exhausted extends IOException {
+    public Exhausted(String message) {
+      super(message);
+    }
+  }
+
+  /// A repository of a registry, and nothing else.
+  static ImageSource of(Registry registry) {
+    return new ImageSource() {
+      @Override
+      public String currentDigest() throws IOException {
+        return registry.currentDigest();
+      }
+
+      @Override
+      public <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException {
+        return registry.manifest(reference, reader);
+      }
+
+      @Override
+      public <T> T config(Blob config, Registry.Reader<T> reader) throws IOException {
+        return registry.config(config.getDigest(), reader);
+      }
+
+      @Override
+      public InputStream layer(Blob layer, long offset) throws IOException {
+        return registry.layer(layer.getDigest(), offset);
+      }
+    };
+  }
+}

@@ -12,14 +12,12 @@ import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
-import dev.skein.proto.v1.StackContent;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -97,7 +95,7 @@ final class StackDeploy {
             : Conversion.of(project, given.isEmpty() ? project.name() : given, problems);
     ComposeFlags.report(context, problems);
     var stack = given.isEmpty() ? requireNonNull(project).name() : given;
-    var request = request(arguments, stack, requireNonNull(conversion).content(), chosen);
+    var request = request(arguments, stack, requireNonNull(conversion), chosen);
     if (words.size() == 1 && !arguments.has("compose-file")) {
       refuseServiceAsStack(client, requireNonNull(project), request);
     }
@@ -116,12 +114,11 @@ final class StackDeploy {
   }
 
   private static DeployStackRequest request(
-      Arguments arguments, String stack, StackContent content, List<String> chosen)
-      throws FailureException {
+      Arguments arguments, String stack, Conversion conversion, List<String> chosen) {
     var request =
         DeployStackRequest.newBuilder()
             .setName(stack)
-            .setContent(content)
+            .setContent(conversion.content())
             .setPrune(arguments.is("prune"))
             .setRollbackOnFailure(arguments.is("rollback-on-failure"));
     var timeout = arguments.get("timeout", Long.class);
@@ -135,20 +132,19 @@ final class StackDeploy {
       throw new UsageException("--prune does not go with single services");
     }
     for (var service : chosen) {
-      request.addOnly(Stacks.service(stack, service, names(content)));
+      request.addAllOnly(conversion.withHooks(Conversion.serviceName(stack, service)));
     }
     return request.build();
-  }
-
-  private static List<String> names(StackContent content) {
-    return content.getServicesList().stream().map(each -> each.getSpec().getName()).toList();
   }
 
   /// Compose's users write `up web` for one service. Here that would start a second stack.
   private static void refuseServiceAsStack(
       EngineClient client, Project project, DeployStackRequest request) throws IOException {
     var word = request.getName();
-    var names = names(request.getContent());
+    var names =
+        request.getContent().getServicesList().stream()
+            .map(each -> each.getSpec().getName())
+            .toList();
     if (names.size() > 1
         && names.contains(word + "_" + word)
         && !project.directory().endsWith(word)

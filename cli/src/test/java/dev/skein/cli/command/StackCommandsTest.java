@@ -1,0 +1,206 @@
+package dev.skein.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.cli.command.CommandLineFixture.Result;
+import dev.skein.cli.train.CannedDaemon.Answer;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StackCommandsTest {
+  private static final String DEPLOY = "POST /skein/v1/stacks/shop/deploy";
+  private static final String STATUS = "GET /skein/v1/stacks/shop/status?revision=";
+  private static final String DIGEST = "sha256:" + "a".repeat(64);
+  private static final String BEGUN =
+      """
+      {"Revision": 2, "Changes": [{"Kind": "service", "Name": "shop_web", "Action": "update",
+        "Fields": [{"Path": "Image", "Before": "web:1@%s", "After": "web:2"},
+                   {"Path": "Env[A]", "After": "one\\nline"}],
+        "ReplacedTasks": ["shop_web.1", "shop_web.2"], "ReplacedCount": 2}]}
+      """
+          .formatted(DIGEST);
+
+  @TempDir Path project;
+  private CommandLineFixture skein;
+
+  @BeforeEach
+  void aProject() throws IOException {
+    Files.writeString(
+        project.resolve("compose.yaml"),
+        """
+        name: shop
+        services:
+          web: {image: "web:2", depends_on: [db]}
+          db: {image: registry.example/db}
+        """);
+    skein = new CommandLineFixture().environment("DOCKER_CONFIG", project.toString());
+    skein.on(DEPLOY, BEGUN).on("GET /services", "[]");
+    skein.on("GET /distribution/", "{\"Descriptor\": {\"digest\": \"" + DIGEST + "\"}}");
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    skein.close();
+  }
+
+  private Result stack(String command, String... more) {
+    var words =
+        new ArrayList<>(List.of("stack", command, "--project-directory", project.toString()));
+    words.addAll(List.of(more));
+    return skein.run(words.toArray(String[]::new));
+  }
+
+  /// Gives the answers in turn, and repeats the last.
+  private void inTurn(String request, Answer... answers) {
+    var left = new ArrayDeque<>(List.of(answers));
+    skein.on(request, () -> left.size() > 1 ? left.remove() : left.element());
+  }
+
+  private static Answer status(int revision, String state, String web, String more) {
+    return Answer.json(
+        200,
+        """
+        {"Revision": %d, "State": "%s", %s
+         "Services": [{"Name": "shop_web", "State": "%s", "WantedTasks": 2}]}
+        """
+            .formatted(revision, state, more, web));
+  }
+
+  private static Answer log(String... lines) {
+    var frames = new ByteArrayOutputStream();
+    for (var line : lines) {
+      var bytes = (line + "\n").getBytes(StandardCharsets.UTF_8);
+      frames.writeBytes(ByteBuffer.allocate(8).put((byte) 1).putInt(4, bytes.length).array());
+      frames.writeBytes(bytes);
+    }
+    return Answer.stream("application/vnd.docker.multiplexed-stream", frames.toByteArray());
+  }
+
+  @Test
+  void aDeploymentOutlastsALostAnswerAndAnElection() {
+    inTurn(DEPLOY, Answer.json(504, "{\"message\": \"lost\"}"), Answer.json(200, BEGUN));
+    inTurn(
+        STATUS + 2,
+        status(2, "deploying", "waiting", ""),
+        status(2, "deploying", "waiting", ""),
+        Answer.json(503, "{\"message\": \"no leader\"}"),
+        status(2, "deployed", "done", ""));
+
+    var result = stack("deploy");
+
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.out())
+        .isEqualTo(
+            """
+            ~ update service shop_web
+            shop_web  waiting    0/2
+            shop_web  done       0/2
+            Stack shop is deployed (revision 2).
+            """);
+    assertThat(skein.body(DEPLOY)).contains("\"web:2@" + DIGEST + "\"");
+  }
+
+  @Test
+  void aFailureShowsItsReasonTheLogAndTheRollback() {
+    var failure = "\"Message\": \"web exits\", \"FailedTaskID\": \"t1\", \"RollbackRevision\": 3,";
+    inTurn(STATUS + 2, status(2, "failed", "failed", failure));
+    inTurn(STATUS + 3, status(3, "deployed", "done", ""));
+    inTurn("GET /tasks/t1/logs", log("no such table", "\u001b[2J"));
+
+    var result = stack("deploy", "--rollback-on-failure", "--quiet");
+
+    assertThat(result.code()).isOne();
+    assertThat(result.out()).isEmpty();
+    assertThat(result.err())
+        .contains("Revision 2 of stack shop failed: web exits", "  | no such table\n")
+        .endsWith("Stack shop was rolled back (revision 3).\n")
+        .doesNotContain("\u001b");
+  }
+
+  @Test
+  void anInterruptedWaitIsNoSuccess() {
+    inTurn(STATUS + 2, status(2, "deploying", "starting", ""));
+    skein.interruptAfter(2);
+
+    var result = stack("deploy");
+
+    assertThat(result.code()).isEqualTo(124);
+    assertThat(result.err()).contains("The deployment continues.");
+  }
+
+  @Test
+  void aDiffIsADryRunThatShowsFieldsAndTasks() {
+    var result = stack("diff", "--exit-code");
+
+    assertThat(result.code()).isOne();
+    assertThat(result.out())
+        .isEqualTo(
+            """
+            ~ update service shop_web
+                ~ Image: web:1@sha256:aaaaaaaaaaaa -> web:2
+                + Env[A]: one\\nline
+                replaces 2 tasks: shop_web.1, shop_web.2
+            2 tasks would be replaced.
+            """);
+    assertThat(skein.body(DEPLOY)).contains("\"DryRun\":true");
+  }
+
+  @Test
+  void aSingleServiceGetsOnlyItsOwnLookupAndLogin() throws IOException {
+    Files.writeString(
+        project.resolve("config.json"),
+        """
+        {"auths": {"registry.example": {"auth": "bWU6b3du"}, "docker.io": {"auth": "bWU6aHVi"}}}
+        """);
+
+    assertThat(stack("deploy", "-d", "--with-registry-auth", "-s", "db").code()).isZero();
+
+    assertThat(skein.requestLines())
+        .containsExactly("GET /distribution/registry.example/db/json", DEPLOY);
+    assertThat(skein.body(DEPLOY))
+        .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
+        .doesNotContain("hub");
+  }
+
+  @Test
+  void mistakesSendNoChange() throws IOException {
+    assertThat(stack("deploy", "web").err()).contains("use --service web");
+    assertThat(stack("deploy", "shop", "wbe").err()).contains("no service \"wbe\"");
+    assertThat(stack("deploy", "--prune", "-s", "web").code()).isEqualTo(2);
+    Files.writeString(project.resolve("compose.yaml"), "services:\n  web:\n    imgae: a\n");
+    assertThat(stack("deploy").err()).contains("compose.yaml:3", "imgae");
+
+    assertThat(skein.requestLines()).allMatch(line -> line.startsWith("GET "));
+  }
+
+  @Test
+  void theLogsOfAllServicesAreFollowedTogether() {
+    skein.on(
+        "GET /services?",
+        """
+        [{"ID": "s1", "Spec": {"Name": "shop_web"}}, {"ID": "s2", "Spec": {"Name": "shop_db"}}]
+        """);
+    inTurn("GET /services/s1/logs", log("served"));
+    inTurn("GET /services/s2/logs", log("stored"));
+
+    assertThat(skein.run("stack", "logs", "--raw", "-f", "shop").out().lines())
+        .containsExactlyInAnyOrder("served", "stored");
+    assertThat(skein.run("stack", "logs", "--raw", "shop", "db").out()).isEqualTo("stored\n");
+  }
+
+  @Test
+  void anOlderDaemonIsNamedAsTheCause() {
+    assertThat(skein.run("stack", "ls").err()).contains("too old for `skein stack`");
+  }
+}

@@ -4,7 +4,6 @@ import dev.skein.model.Networks;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.ServiceSpec;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -36,22 +35,16 @@ final class ServiceLinks {
 
   /// A project's `depends_on` includes the services that `links` and `volumes_from` name.
   List<Dependency> dependencies(Setting service) {
-    var dependencies = new ArrayList<Dependency>();
-    for (var given : service.get("depends_on").entries()) {
-      var optional = given.get("required").isFalse();
-      if (services.has(given.name())) {
-        dependencies.add(
-            Dependency.newBuilder()
-                .setService(Conversion.serviceName(stack, given.name()))
-                .setCondition(condition(given))
-                .setOptional(optional)
-                .setRestart(given.get("restart").isTrue())
-                .build());
-      } else if (!optional) {
-        given.warn("has no effect: the project has no such service");
-      }
-    }
-    return dependencies;
+    return service.get("depends_on").entries().stream()
+        .map(
+            given ->
+                Dependency.newBuilder()
+                    .setService(Conversion.serviceName(stack, given.name()))
+                    .setCondition(condition(given))
+                    .setOptional(given.get("required").isFalse())
+                    .setRestart(given.get("restart").isTrue())
+                    .build())
+        .toList();
   }
 
   /// Gives services their container names, and the names under which others link to them. A host

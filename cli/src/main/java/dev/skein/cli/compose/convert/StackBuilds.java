@@ -2,6 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.image.Build;
 import dev.skein.cli.value.Quantity;
+import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import java.nio.file.Files;
@@ -32,7 +33,9 @@ final class StackBuilds {
       var policy = service.get("pull_policy");
       var pulled = policy.text().equals("always") && service.get("image").isSet();
       if (service.get("build").isSet() && !pulled) {
-        add(service);
+        if (hasFiles(service)) {
+          add(service);
+        }
       } else if (!policy.text().matches("|always|build")) {
         policy.warn("has no effect: each deployment looks up the image's tag; see --resolve-image");
       }
@@ -50,22 +53,48 @@ final class StackBuilds {
     return service.get("image").textOr(service.get("build").isSet() ? name + ":latest" : "");
   }
 
-  /// The first tag of the build that makes an image; the same name if no build does.
+  /// The first tag of the build that makes an image, or else its name as Docker's client sends it.
   String resolve(String image) {
-    var build = ImageName.isValid(image) ? byTag.get(ImageName.parse(image)) : null;
-    return build == null ? image : build.tags().getFirst();
+    if (!ImageName.isValid(image) || !TemplateRuntime.ofImage(image).hasImage()) {
+      return image;
+    }
+    var name = ImageName.parse(image);
+    var build = byTag.get(name);
+    return build == null ? name.familiar() : build.tags().getFirst();
+  }
+
+  /// Stack files often travel without their sources, and then name an image that has been pushed.
+  private static boolean hasFiles(Setting service) {
+    var build = service.get("build");
+    var context = build.get("context").text();
+    if (!context.startsWith("/")) {
+      return true;
+    }
+    var needed = Files.isDirectory(Path.of(context)) ? dockerfile(build) : context;
+    if (needed.isEmpty() || (!needed.equals(context) && Files.exists(Path.of(needed)))) {
+      return true;
+    }
+    if (service.get("image").isSet()) {
+      build.warn(needed + " is missing, so the image is not built but pulled");
+    } else {
+      build.error(
+          needed + " is missing: give the directory as context, and the file as dockerfile");
+    }
+    return false;
   }
 
   private void add(Setting service) {
     var given = service.get("build");
-    var tags = new LinkedHashSet<>(List.of(written(service)));
-    tags.addAll(given.get("tags").texts());
-    for (var tag : tags) {
+    var names = new ArrayList<>(given.get("tags").texts());
+    names.addFirst(written(service));
+    var tags = new LinkedHashSet<String>();
+    for (var tag : names) {
       if (!ImageName.isValid(tag) || tag.contains("@")) {
         given.error(
             "a built image can't have the name '" + tag + "': use NAME[:TAG] in lower case");
         return;
       }
+      tags.add(ImageName.parse(tag).familiar());
     }
     var first = byTag.get(ImageName.parse(tags.getFirst()));
     var build = build(service, first == null ? List.copyOf(tags) : first.tags());
@@ -74,7 +103,7 @@ final class StackBuilds {
     }
     for (var tag : tags) {
       var other = byTag.putIfAbsent(ImageName.parse(tag), build);
-      if (other != null && !other.equals(build)) {
+      if (other != null) {
         given.error(
             "another service builds %s differently: give this one its own image, or leave its build out"
                 .formatted(tag));
@@ -85,16 +114,6 @@ final class StackBuilds {
 
   private Build build(Setting service, List<String> tags) {
     var given = service.get("build");
-    var context = given.get("context").textOr(namespace.project().directory().toString());
-    var inline = given.get("dockerfile_inline").text();
-    var dockerfile = inline.isEmpty() ? given.get("dockerfile").textOr("Dockerfile") : "";
-    if (context.startsWith("/")) {
-      if (!Files.isDirectory(Path.of(context))) {
-        given.get("context").error(context + " is no directory");
-      } else if (inline.isEmpty()) {
-        dockerfile = dockerfile(given, Path.of(context), dockerfile);
-      }
-    }
     var args = new TreeMap<String, String>();
     given.get("args").entries().stream()
         .filter(Setting::isSet)
@@ -113,9 +132,9 @@ final class StackBuilds {
             || given.get("pull").isTrue();
     return new Build(
         tags,
-        context,
-        dockerfile,
-        inline,
+        given.get("context").text(),
+        dockerfile(given),
+        given.get("dockerfile_inline").text(),
         args,
         contexts,
         platform.isEmpty() ? given.get("platforms").texts() : List.of(platform),
@@ -124,15 +143,17 @@ final class StackBuilds {
         always);
   }
 
-  /// Like the builders, takes another usual name if there is no `Dockerfile`.
-  private static String dockerfile(Setting build, Path context, String name) {
+  /// "" for an inline one. Like the builders, takes another usual name if there is no `Dockerfile`.
+  private static String dockerfile(Setting build) {
+    var context = build.get("context").text();
+    var name = build.get("dockerfile").text();
+    if (name.isEmpty() || !context.startsWith("/")) {
+      return name;
+    }
     var names =
         name.equals("Dockerfile") ? List.of(name, "dockerfile", "Containerfile") : List.of(name);
-    var found = names.stream().map(context::resolve).filter(Files::exists).findFirst();
-    if (found.isEmpty()) {
-      build.error(context.resolve(name) + " does not exist: name the file under dockerfile");
-    }
-    return found.orElse(context).normalize().toString();
+    var files = names.stream().map(each -> Path.of(context).resolve(each).normalize()).toList();
+    return files.stream().filter(Files::exists).findFirst().orElse(files.getFirst()).toString();
   }
 
   private Map<String, Build.Secret> secrets(Setting list) {

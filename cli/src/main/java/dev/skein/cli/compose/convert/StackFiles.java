@@ -47,7 +47,7 @@ final class StackFiles {
 
       var object = declared.get(source);
       var name = namespace.name(object);
-      if (object.isSet() && !Namespace.isExternal(object)) {
+      if ( !Namespace.isExternal(object)) {
         used.computeIfAbsent(name, _ -> spec(object, name));
       }
       // The short form has the full path in a project, and only the name from Docker's client.
@@ -79,15 +79,8 @@ final class StackFiles {
         .get("template_driver")
         .read(text -> Templating.newBuilder().setName(text))
         .ifPresent(spec::setTemplating);
-    var source =
-        Stream.of("file", "environment", "content")
-            .map(object::get)
-            .filter(Setting::isSet)
-            .findFirst();
-    if (source.isPresent()) {
-      source.get().read(text -> data(source.get().name(), text)).ifPresent(spec::setData);
-    } else if (!object.has("driver")) {
-      object.error("has no data: give it a file, or write `external: true`");
+    for (var key : List.of("file", "environment", "content")) {
+      object.get(key).read(text -> data(key, text)).ifPresent(spec::setData);
     }
     return spec.build();
   }

@@ -74,7 +74,7 @@ class ConversionTest {
           name: 'shop_web' LABEL labels { key: 'com.docker.stack.image' value: 'nginx' }
           task_template {
             container_spec {
-              image: 'nginx' LABEL env: ['A=1', 'B=2', 'UNSET']
+              image: 'nginx:latest' LABEL env: ['A=1', 'B=2', 'UNSET']
               capability_add: ['CAP_CHOWN', 'CAP_NET_ADMIN'] capability_drop: 'CAP_KILL'
               mounts { type: MOUNT_TYPE_VOLUME source: 'shop_data' target: '/data' volume_options { LABEL } }
               mounts { type: MOUNT_TYPE_BIND source: '/etc/ssl' target: '/ssl' read_only: true }
@@ -163,8 +163,6 @@ class ConversionTest {
           deploy: {mode: global, replicas: 2}     | .deploy.replicas: a global service has one task
           mem_limit: 1k                           | : invalid memory limit of 1024 bytes
           volumes: [{type: bind, source: ./no, target: /a}] | .volumes[0]: ./no does not exist
-          build: ./no                             | .build.context:
-          build: .                                | .build:
           x-skein: 1                              | .x-skein: must be a mapping
           x-skein: {canry: 1}                     | .x-skein.canry: unknown key: use autoscale, budget, canary
           x-skein: {canary: [1]}                  | .x-skein.canary: must be a single value
@@ -268,7 +266,7 @@ class ConversionTest {
     assertThat(Stream.of("web-pre-1", "web-pre-2").map(converted::container))
         .extracting(
             ContainerSpec::getImage, ContainerSpec::getUser, each -> each.getEnvList().getLast())
-        .containsExactly(tuple("a", "app", "A=1"), tuple("b", "", "A=2"));
+        .containsExactly(tuple("a:latest", "app", "A=1"), tuple("b:latest", "", "A=2"));
     var first = converted.spec("web-pre-1");
     assertThat(first.getEndpointSpec().getPortsList()).isEmpty();
     assertThat(first.getLabelsMap()).doesNotContainKey("traefik.enable");
@@ -357,7 +355,7 @@ class ConversionTest {
                 List.of("--target=test", "--ssh=key=/id"),
                 false));
     assertThat(Stream.of("a", "b", "c", "Own").map(key -> converted.container(key).getImage()))
-        .containsExactly("app", "app", "app", "shop-own:latest");
+        .containsExactly("app:latest", "app:latest", "app:latest", "shop-own:latest");
     assertThat(converted.conversion().content().getSecretsList()).isEmpty();
 
     var different =
@@ -366,7 +364,21 @@ class ConversionTest {
     assertThat(convert(different).errors())
         .singleElement()
         .asString()
-        .contains("another service builds app differently");
+        .contains("another service builds app:latest differently");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"./missing, /missing", "., /Dockerfile"})
+  void withoutItsFilesAnImageIsPulledIfItHasAName(String context, String missing)
+      throws IOException {
+    var named = service("build: " + context);
+    assertThat(named.container("a").getImage()).isEqualTo("a:latest");
+    assertThat(named.conversion().builds()).isEmpty();
+    assertThat(named.warnings()).singleElement().asString().contains(missing + " is missing");
+    assertThat(convert("services: {a: {build: " + context + "}}").errors())
+        .singleElement()
+        .asString()
+        .contains("services.a.build: " + directory + missing + " is missing");
   }
 
   @Test

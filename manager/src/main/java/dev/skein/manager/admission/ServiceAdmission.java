@@ -15,6 +15,7 @@ import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ComposeOnly;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
@@ -93,10 +94,11 @@ final class ServiceAdmission {
       return Admitted.of(service.getId(), ChangeSets.update(promoted(service)));
     }
     var given = ServiceCounts.filled(request.getSpec());
-    if (request.getKeepBeyondDocker()) {
-      given = BeyondDocker.kept(service.getSpec(), given);
-    }
     var warnings = new ArrayList<String>();
+    if (request.getKeepBeyondDocker() && !request.getRollback()) {
+      given = BeyondDocker.kept(service.getSpec(), given);
+      given = ComposeOnly.kept(service.getSpec(), given, warnings);
+    }
     given = ShippedMounts.kept(service.getSpec(), given, request.getKeepBeyondDocker(), warnings);
     var spec =
         ServiceNetworks.resolved(

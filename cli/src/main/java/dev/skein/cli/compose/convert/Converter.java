@@ -3,6 +3,7 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.manager.admission.SpecCheck;
+import dev.skein.model.ComposeOnly;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.GlobalJob;
@@ -111,7 +112,24 @@ final class Converter {
     networks.map(service, spec);
     mounts.map(service, spec);
     SkeinKeys.map(service, spec);
-    return spec;
+    var own = composeOnly(service);
+    return own.isEmpty() ? spec : spec.putLabels(ComposeOnly.LABEL, String.join(":", own));
+  }
+
+  /// What Docker's client would drop from the service, and the managers can't know to keep.
+  private static List<String> composeOnly(Setting service) {
+    var parts = new ArrayList<String>();
+    for (var key : List.of(ComposeOnly.SECURITY, ComposeOnly.NETWORK)) {
+      if (service.get(key).isSet()) {
+        parts.add(key);
+      }
+    }
+    if (service.get(SkeinKeys.KEY).has("health_http")
+        || service.get(SkeinKeys.KEY).has("health_tcp")) {
+      parts.add(ComposeOnly.HEALTH);
+    }
+    service.get("tmpfs").texts().forEach(tmpfs -> parts.add(tmpfs.split(":", 2)[0]));
+    return parts;
   }
 
   /// A job for each step of `pre_start`, and then the service. Each waits for the one before.

@@ -14,7 +14,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /// Maps the secrets or the configs of a project. Only those that services use go to the cluster, so
 /// the secrets of builds stay on the client.
@@ -47,7 +46,7 @@ final class StackFiles {
 
       var object = declared.get(source);
       var name = namespace.name(object);
-      if ( !Namespace.isExternal(object)) {
+      if (!Namespace.isExternal(object)) {
         used.computeIfAbsent(name, _ -> spec(object, name));
       }
       // The short form has the full path in a project, and only the name from Docker's client.

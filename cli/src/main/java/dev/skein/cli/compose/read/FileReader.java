@@ -371,7 +371,9 @@ final class FileReader {
       throw new IllegalArgumentException("a bind needs a source: write its path");
     }
     put(mount, "source", path(source));
-    if (!Scalars.isAbsolute(source) || text(printedRelative).equals("true")) {
+    // A home directory is no part of the project, and may hold credentials: it is not shipped.
+    var inProject = !Scalars.isAbsolute(source) && !source.matches("~(/.*)?");
+    if (inProject || text(printedRelative).equals("true")) {
       put(mount, Project.RELATIVE, "true");
     }
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import com.google.protobuf.TextFormat;
 import dev.skein.cli.image.Build;
 import dev.skein.cli.image.Shipment;
+import dev.skein.model.ComposeOnly;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Dependency;
@@ -20,6 +21,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ConversionTest {
   @TempDir Path directory;
@@ -128,6 +131,7 @@ class ConversionTest {
           security_opt: ["seccomp:unconfined", "apparmor=unconfined"] | seccomp { mode: "unconfined" } app_armor { mode: "disabled" }
           tmpfs: "/run:size=1m,mode=700,exec"            | tmpfs_options { size_bytes: 1048576 mode: 448 options { elements: "exec" } }
           tmpfs: "/run:mode=700,uid=5"                   | target: "/run" tmpfs_options { }
+          volumes: ["~/a:/a"]                            | type: MOUNT_TYPE_BIND source: "/home/me/a"
           volumes: ["/srv/a:/a"]                         | bind_options { create_mountpoint: true }
           x-skein: {canary: 1, progress_deadline: 1m}    | update_config { parallelism: 1 canary: 1 progress_deadline { seconds: 60 } }
           x-skein: {rollback_progress_deadline: 1m}      | rollback_config { parallelism: 1 progress_deadline { seconds: 60 } }
@@ -192,6 +196,28 @@ class ConversionTest {
         .extracting(warning -> warning.split(": has no effect", -1)[0])
         .containsExactly("compose.yaml:2: services.a.expose", "compose.yaml:3: services.b.ports");
     assertThat(converted.spec("b").getEndpointSpec().getPortsList()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "security_opt: [no-new-privileges]",
+        "tmpfs: [/run, '/tmp:size=1m']",
+        "network_mode: host",
+        "network_mode: bridge",
+        "x-skein: {health_tcp: 80}"
+      })
+  void whatDockersClientDropsFromAFileIsKept(String key) throws IOException {
+    var ours = service("ports: ['1:1'], " + key).spec("a");
+    var dockers = service("ports: ['1:1']").spec("a");
+    var warnings = new ArrayList<String>();
+    assertThat(dockers.getTaskTemplate()).isNotEqualTo(ours.getTaskTemplate());
+    assertThat(ComposeOnly.kept(ours, dockers, warnings)).isEqualTo(ours);
+    assertThat(warnings).hasSize(1);
+
+    // `docker service update` sends the labels back.
+    var updated = dockers.toBuilder().putAllLabels(ours.getLabelsMap()).build();
+    assertThat(ComposeOnly.kept(ours, updated, warnings)).isEqualTo(updated);
   }
 
   @Test

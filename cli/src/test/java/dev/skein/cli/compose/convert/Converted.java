@@ -32,7 +32,8 @@ record Converted(Conversion conversion, List<String> errors, List<String> warnin
     Files.writeString(directory.resolve("compose.yaml"), yaml + "\nname: shop\n");
     var problems = new Problems();
     var project =
-        ComposeFiles.load(ComposeOptions.in(directory, Map.of("TOKEN", "hush")), problems);
+        ComposeFiles.load(
+            ComposeOptions.in(directory, Map.of("TOKEN", "hush", "HOME", "/home/me")), problems);
     assertThat(problems.errors()).isEmpty();
     return Objects.requireNonNull(project);
   }

@@ -139,10 +139,13 @@ final class StackMounts {
     return bind.has("bind") && !bind.get("bind").get("create_host_path").isFalse();
   }
 
-  private void bind(Setting given, MountSpec.Builder mount) {
+  private boolean isInProject(String path) {
     var directory = namespace.project().directory();
-    var inProject =
-        directory.getNameCount() > 0 && (mount.getSource() + "/").startsWith(directory + "/");
+    return directory.getNameCount() > 0 && (path + "/").startsWith(directory + "/");
+  }
+
+  private void bind(Setting given, MountSpec.Builder mount) {
+    var inProject = isInProject(mount.getSource());
     if (inProject) {
       given.warn(
           "an absolute path is a path of the node: to ship the project's files, begin it with ./");
@@ -183,6 +186,10 @@ final class StackMounts {
             .getDriverConfigBuilder()
             .setName(declared.get("driver").text())
             .putAllOptions(declared.get("driver_opts").pairs());
+      }
+      var device = declared.get("driver_opts").get("device");
+      if (isInProject(device.text())) {
+        device.warn("is a path of the node: to ship the project's files, use a relative bind");
       }
     }
     mount.setSource(namespace.name(declared)).setVolumeOptions(options);

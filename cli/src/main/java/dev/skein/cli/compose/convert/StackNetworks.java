@@ -3,6 +3,8 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Ports;
+import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Ipam;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
@@ -10,9 +12,10 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ServiceSpec;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -33,6 +36,7 @@ final class StackNetworks {
   private final Namespace namespace;
   private final Setting declared;
   private final Map<String, NetworkSpec> used = new TreeMap<>();
+  private final Map<String, String> portOwners = new HashMap<>();
 
   StackNetworks(Namespace namespace, Setting declared) {
     this.namespace = namespace;
@@ -75,6 +79,22 @@ final class StackNetworks {
       }
     } else {
       spec.getEndpointSpecBuilder().addAllPorts(ports(service.get("ports"), address));
+      claim(service, spec.getEndpointSpec());
+    }
+  }
+
+  /// A port of the routing mesh belongs to one service.
+  private void claim(Setting service, EndpointSpec endpoint) {
+    for (var port : endpoint.getPortsList()) {
+      if (port.getPublishedPort() != 0 && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST) {
+        var number = Ports.text(port.getProtocol(), port.getPublishedPort());
+        var owner = portOwners.computeIfAbsent(number, _ -> service.name());
+        if (!owner.equals(service.name())) {
+          service
+              .get("ports")
+              .error(owner + " also publishes " + number + ": publish another port");
+        }
+      }
     }
   }
 
@@ -131,8 +151,12 @@ final class StackNetworks {
 
   /// @param address for the ports that name none
   private static List<PortConfig> ports(Setting list, String address) {
-    var ports = new ArrayList<PortConfig>();
+    var ports = new LinkedHashSet<PortConfig>();
     for (var given : list.items()) {
+      if (ports.size() > PublishedPort.RANGE_MAX) {
+        // Far more than managers take, as their rules will say.
+        break;
+      }
       var port =
           PortConfig.newBuilder()
               .setName(given.get("name").text())
@@ -154,7 +178,7 @@ final class StackNetworks {
             }
           });
     }
-    return ports.stream().distinct().sorted(PORT_ORDER).toList();
+    return ports.stream().sorted(PORT_ORDER).toList();
   }
 
   /// "" for all addresses.

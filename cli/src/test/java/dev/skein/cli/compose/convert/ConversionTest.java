@@ -165,6 +165,7 @@ class ConversionTest {
           network_mode: other                     | .network_mode: use host, bridge or none
           deploy: {endpoint_mode: x}              | .deploy.endpoint_mode: invalid value 'x': use vip, dnsrr
           deploy: {mode: global, replicas: 2}     | .deploy.replicas: a global service has one task
+          ports: ["1-1000:1", "1001-2000:1", "2001-3000:1"] | : 2000 published ports exceed the limit
           mem_limit: 1k                           | : invalid memory limit of 1024 bytes
           volumes: [{type: bind, source: ./no, target: /a}] | .volumes[0]: ./no does not exist
           x-skein: 1                              | .x-skein: must be a mapping
@@ -316,18 +317,19 @@ class ConversionTest {
   }
 
   @Test
-  void aNameOfTwoServicesIsRefused() throws IOException {
+  void aNameOrPortOfTwoServicesIsRefused() throws IOException {
     var converted =
         convert(
             """
             services:
               a.b: {image: a, links: ["one:db"]}
               a-b: {image: a, links: ["two:db"]}
-              one: {image: a}
-              two: {image: a}
+              one: {image: a, ports: ["1:1", "2:2/udp"]}
+              two: {image: a, ports: ["1:3", "2:2"]}
             """);
     assertThat(converted.errors())
         .satisfiesExactly(
+            error -> assertThat(error).contains(":5: services.two.ports: one also publishes 1/tcp"),
             error -> assertThat(error).contains("db would name both two and one"),
             error -> assertThat(error).contains("two services would be named shop_a-b"));
   }
@@ -492,6 +494,14 @@ class ConversionTest {
         .isEqualTo(MountType.MOUNT_TYPE_BIND);
     assertThat(converted.container("a").getMounts(0).hasBindOptions()).isFalse();
     assertThat(converted.warnings()).singleElement().asString().contains("begin it with ./");
+
+    var bound =
+        "services: {a: {image: a, volumes: ['data:/a']}}\n"
+            + "volumes: {data: {driver_opts: {o: bind, device: ./data}}}";
+    assertThat(convert(bound).warnings())
+        .singleElement()
+        .asString()
+        .contains("device: is a path of the node");
   }
 
   @Test

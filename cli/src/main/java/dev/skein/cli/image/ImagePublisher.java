@@ -1,43 +1,226 @@
 package dev.skein.cli.image;
 
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.host.oci.PackedImage;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
-/// Builds and ships a project's images. Not thread-safe.
-@SuppressWarnings("DoNotCallSuggester")
-public record ImagePublisher(CommandContext context, EngineClient client) {
-  /// Builds and pushes those that have changed, two at a time.
+/// Builds and ships a project's images, and shows the progress. It is silent about those that the
+/// cluster has already. Not thread-safe.
+public final class ImagePublisher {
+  private static final int BUILDS_AT_ONCE = 2;
+
+  private final CommandContext context;
+  private final EngineClient client;
+  private final Activity activity;
+  private final Uploads uploads;
+  private final UserCache cache;
+  private final Set<String> nodePlatforms = new TreeSet<>();
+
+  /// A build that has to run.
+  private record Job(Build build, List<String> platforms, String inputs) {}
+
+  public ImagePublisher(CommandContext context, EngineClient client) {
+    this.context = context;
+    this.client = client;
+    activity = new Activity(context, false);
+    uploads = new Uploads(client, activity, context::nanoTime);
+    cache = new UserCache(context.environment(), context.now());
+  }
+
+  /// Builds and pushes an image, unless the cluster has one from the same inputs.
+  public StoredImage build(Build build, boolean force) throws IOException {
+    return buildAll(List.of(build), force).getFirst();
+  }
+
+  /// As [#build], two at a time, and each after those that it starts from.
   ///
   /// @return the images in the order of `builds`
   public List<StoredImage> buildAll(List<Build> builds, boolean force) throws IOException {
-    var images = new ArrayList<StoredImage>();
-    for (var build : builds) {
-      images.add(build(build, force));
+    var images = new HashMap<Build, StoredImage>();
+    var waiting = new LinkedHashSet<>(builds);
+    while (!waiting.isEmpty()) {
+      var jobs = new ArrayList<Job>();
+      for (var build : next(waiting)) {
+        waiting.remove(build);
+        var job = job(build);
+        var tags = new BuildInputs(build).tags();
+        var made = force || build.always() ? null : madeFrom(job.inputs, tags);
+        if (made == null) {
+          jobs.add(job);
+        } else {
+          images.put(build, tagged(made, tags));
+        }
+      }
+      if (!jobs.isEmpty()) {
+        images.putAll(run(jobs));
+      }
     }
-    return images;
+    return builds.stream().map(images::get).toList();
   }
 
-  public StoredImage build(Build build, boolean force) throws IOException {
-    throw new FailureException("cannot build " + build.tags().getFirst());
+  /// The builds that need no other one's image and share no tag, or else the first.
+  private static List<Build> next(Set<Build> waiting) throws IOException {
+    var unbuilt = waiting.stream().flatMap(each -> new BuildInputs(each).tags().stream()).toList();
+    var ready = new ArrayList<Build>();
+    var taken = new ArrayList<String>();
+    for (var build : waiting) {
+      var inputs = new BuildInputs(build);
+      if (Collections.disjoint(inputs.bases(), unbuilt)
+          && Collections.disjoint(inputs.tags(), taken)) {
+        ready.add(build);
+        taken.addAll(inputs.tags());
+      }
+    }
+    return ready.isEmpty() ? List.of(waiting.iterator().next()) : ready;
   }
 
-  public StoredImage ship(Shipment shipment) throws IOException {
-    throw new FailureException("cannot ship " + shipment.source());
+  private Job job(Build build) throws IOException {
+    var platforms = build.platforms().isEmpty() ? platformsOfNodes() : build.platforms();
+    return new Job(
+        build, platforms, new BuildInputs(build).digest(platforms, uploads.stored(), cache));
+  }
+
+  /// Nodes that are down count too, or the loss of one could replace all tasks.
+  private List<String> platformsOfNodes() throws IOException {
+    if (nodePlatforms.isEmpty()) {
+      new TypedClient(client)
+          .each(
+              "/nodes",
+              Node.getDefaultInstance(),
+              node -> {
+                var platform = node.getDescription().getPlatform();
+                var architecture =
+                    platform
+                        .getArchitecture()
+                        .replace("x86_64", "amd64")
+                        .replace("aarch64", "arm64");
+                if (!architecture.isEmpty()) {
+                  nodePlatforms.add(platform.getOs() + "/" + architecture);
+                }
+              });
+    }
+    if (nodePlatforms.isEmpty()) {
+      throw new FailureException("no node has reported its platform yet: try again in a moment");
+    }
+    return List.copyOf(nodePlatforms);
+  }
+
+  /// An image from these inputs that a node can deliver: the one with the first tag, or the newest.
+  private @Nullable StoredImage madeFrom(String inputs, List<String> tags) throws IOException {
+    return uploads.stored().stream()
+        .filter(image -> !inputs.isEmpty() && image.getBuildInputsList().contains(inputs))
+        .filter(image -> image.getHoldersCount() > 0)
+        .max(
+            Comparator.comparing(
+                    (StoredImage image) -> image.getTagsList().contains(tags.getFirst()))
+                .thenComparingLong(image -> image.getCreatedAt().getSeconds()))
+        .orElse(null);
+  }
+
+  private StoredImage tagged(StoredImage image, List<String> tags) throws IOException {
+    return image.getTagsList().containsAll(tags)
+        ? image
+        : uploads.commit(image.getDigest(), tags, "");
+  }
+
+  /// The first failure ends the other builds.
+  private Map<Build, StoredImage> run(List<Job> jobs) throws IOException {
+    try (var threads = Executors.newFixedThreadPool(BUILDS_AT_ONCE);
+        var workspace = new Workspace()) {
+      var builder = Builder.find(context.environment(), workspace, cache.scratch(), _ -> true);
+      var results = new ExecutorCompletionService<Map.Entry<Build, StoredImage>>(threads);
+      for (var job : jobs) {
+        var _ = results.submit(() -> Map.entry(job.build, run(job, builder)));
+      }
+      var images = new HashMap<Build, StoredImage>();
+      while (images.size() < jobs.size()) {
+        var result = results.take().get();
+        images.put(result.getKey(), result.getValue());
+      }
+      return images;
+    } catch (Builder.Missing e) {
+      throw new FailureException(
+          "cannot build %s: %s. Install a builder, as with \"apt install buildah\""
+              .formatted(jobs.getFirst().build.tags().getFirst(), e.getMessage()));
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted");
+    } finally {
+      activity.clear();
+    }
+  }
+
+  private StoredImage run(Job job, Builder builder) throws IOException {
+    var tags = new BuildInputs(job.build).tags();
+    var name = tags.getFirst();
+    builder.tool().workspace().requireOpen();
+    try (var export = new Export(builder, uploads, cache)) {
+      var manifests = new ArrayList<PackedImage.Manifest>();
+      for (var platform : job.platforms) {
+        activity.say(
+            "%s: building for %s with %s".formatted(name, platform, builder.tool().name()));
+        builder.build(job.build, platform, line -> activity.show(name + " | " + line));
+        manifests.add(export.image(job.build.tags().getFirst()).manifests().getFirst());
+      }
+      // Files that changed during the build may or may not be in the image.
+      var after = new BuildInputs(job.build).digest(job.platforms, uploads.stored(), cache);
+      return uploads.push(
+          name, PackedImage.of(manifests).withTags(tags), after.equals(job.inputs) ? after : "");
+    }
   }
 
   /// The cluster's image of these inputs; null if it would be built. Changes nothing.
   public @Nullable StoredImage current(Build build) throws IOException {
-    return null;
+    return build.always() ? null : madeFrom(job(build).inputs, new BuildInputs(build).tags());
+  }
+
+  /// Packs and pushes a file or directory, unless the cluster has this content.
+  public StoredImage ship(Shipment shipment) throws IOException {
+    var files = new ShipmentFiles(shipment);
+    var tags = List.of(ImageName.parse(shipment.tag()).familiar());
+    var inputs = files.inputs(cache);
+    var made = madeFrom(inputs, tags);
+    if (made != null) {
+      return tagged(made, tags);
+    }
+    files.warnings().forEach(activity::warn);
+    try (var packed = files.pack(cache.scratch())) {
+      var same = new ShipmentFiles(shipment).inputs(cache).equals(inputs);
+      return uploads.push(
+          shipment.source().toString(),
+          ShipmentFiles.image(packed).withTags(tags),
+          same ? inputs : "");
+    } finally {
+      activity.clear();
+    }
   }
 
   /// The digest that [#ship] would give. Changes nothing.
   public String digest(Shipment shipment) throws IOException {
-    throw new FailureException("cannot ship " + shipment.source());
+    try (var packed = new ShipmentFiles(shipment).pack(cache.scratch())) {
+      return ShipmentFiles.image(packed).top().digest();
+    }
   }
 }

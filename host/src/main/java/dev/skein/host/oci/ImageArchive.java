@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,7 @@ public final class ImageArchive {
   private static final int IMAGES_MAX = 1000;
 
   private final Members members;
+  private final Set<String> placeholders;
   private final Map<String, PackedImage> images = new LinkedHashMap<>();
 
   /// Images often share layers.
@@ -33,19 +35,28 @@ public final class ImageArchive {
     @Nullable Member find(String path) throws IOException;
   }
 
-  private ImageArchive(Members members) {
+  private ImageArchive(Members members, Set<String> placeholders) {
     this.members = members;
+    this.placeholders = placeholders;
   }
 
   /// The images of a tar file, each with all its tags. They can be read until `tar` is closed.
   public static List<PackedImage> read(Spool tar) throws IOException {
-    return new ImageArchive(new TarIndex(tar)).images();
+    return new ImageArchive(new TarIndex(tar), Set.of()).images();
   }
 
   /// The same for an unpacked archive.
   public static List<PackedImage> read(Path directory) throws IOException {
+    return read(directory, Set.of());
+  }
+
+  /// As [#read(Path)], for an exporter that has skipped some layers.
+  ///
+  /// @param placeholders the digests of layers whose files are empty, and will not be read
+  public static List<PackedImage> read(Path directory, Set<String> placeholders)
+      throws IOException {
     var root = directory.toRealPath();
-    return new ImageArchive(path -> member(root, path)).images();
+    return new ImageArchive(path -> member(root, path), placeholders).images();
   }
 
   private static @Nullable Member member(Path root, String path) throws IOException {
@@ -109,7 +120,7 @@ public final class ImageArchive {
 
   private Blob.@Nullable Content blob(String digest, long size) throws IOException {
     var member = members.find("blobs/" + digest.replace(':', '/'));
-    if (member != null && member.size != size) {
+    if (member != null && member.size != size && !placeholders.contains(digest)) {
       throw new BadArchive("%s has %d bytes instead of %d".formatted(digest, member.size, size));
     }
     return member == null ? null : member.content;

@@ -43,10 +43,17 @@ public final class ImageCommands {
 
   public static Group group() {
     return new Group(
-        "Manage the images of this node",
+        "Manage the images of this node and of the cluster",
         List.of(
             new Entry("ls", List.of("list"), "List the images", ImageCommands::ls),
             new Entry("pull", "Download an image from a registry", ImageCommands::pull),
+            new Entry(
+                "push", "Copy an image from your builder to the cluster", TransferCommands::push),
+            new Entry("load", "Load images from an archive", TransferCommands::load),
+            new Entry(
+                "import", "Make an image of a root file system", TransferCommands::importFiles),
+            new Entry("tag", "Give an image another name", TransferCommands::tag),
+            new Entry("save", "Write images to an archive", TransferCommands::save),
             new Entry("inspect", "Show everything about images", ImageCommands::inspect),
             new Entry("rm", List.of("remove"), "Remove images", ImageCommands::rm),
             new Entry("prune", "Remove unused images", ImageCommands::prune)));

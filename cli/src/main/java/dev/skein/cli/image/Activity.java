@@ -1,0 +1,68 @@
+package dev.skein.cli.image;
+
+import dev.skein.cli.format.Human;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.model.UserText;
+
+/// Shows what builds and uploads are doing: on a terminal in one line that changes, elsewhere line
+/// by line. Thread-safe.
+final class Activity {
+  private static final String CLEAR = "\r\u001b[K";
+  private static final int BAR_WIDTH = 20;
+  private static final long REDRAW_NANOS = 100_000_000;
+  private static final long LINE_NANOS = 5_000_000_000L;
+
+  private final CommandContext context;
+  private final boolean quiet;
+  private long drawnAt;
+
+  Activity(CommandContext context, boolean quiet) {
+    this.context = context;
+    this.quiet = quiet;
+    drawnAt = context.nanoTime();
+  }
+
+  /// A line that stays.
+  synchronized void say(String line) {
+    clear();
+    if (!quiet) {
+      context.announce(UserText.oneLine(line));
+    }
+    drawnAt = context.nanoTime();
+  }
+
+  synchronized void warn(String warning) {
+    clear();
+    context.warn(warning);
+    context.err().flush();
+  }
+
+  /// A line that the next one replaces on a terminal.
+  synchronized void show(String line) {
+    if (quiet || !context.terminal()) {
+      say(line);
+      return;
+    }
+    context.out().print(CLEAR + Human.ellipsis(UserText.oneLine(line), context.columns() - 1));
+    context.out().flush();
+    drawnAt = context.nanoTime();
+  }
+
+  synchronized void progress(String name, long done, long total) {
+    if (context.nanoTime() - drawnAt < (context.terminal() ? REDRAW_NANOS : LINE_NANOS)) {
+      return;
+    }
+    var filled = (int) (BAR_WIDTH * Math.min(done, total) / Math.max(1, total));
+    var bar = " [" + "=".repeat(filled) + " ".repeat(BAR_WIDTH - filled) + "]";
+    show(
+        "%s: pushing%s %s of %s"
+            .formatted(name, context.terminal() ? bar : "", Human.bytes(done), Human.bytes(total)));
+  }
+
+  synchronized void clear() {
+    if (context.terminal() && !quiet) {
+      context.out().print(CLEAR);
+      context.out().flush();
+    }
+  }
+}

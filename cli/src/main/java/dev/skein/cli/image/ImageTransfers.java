@@ -1,0 +1,202 @@
+package dev.skein.cli.image;
+
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Query;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Human;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.host.oci.Blob;
+import dev.skein.host.oci.ImageArchive;
+import dev.skein.host.oci.ImageImport;
+import dev.skein.host.oci.PackedImage;
+import dev.skein.host.oci.Spool;
+import dev.skein.model.ImageName;
+import dev.skein.proto.v1.VersionInfo;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Moves images between the daemon and the user's builder or files. A manager takes them into the
+/// cluster, and any other node keeps them for itself.
+public final class ImageTransfers {
+  private static final int NOT_A_MANAGER = 503;
+
+  private final CommandContext context;
+  private final EngineClient client;
+  private final Activity activity;
+  private final Uploads uploads;
+  private final UserCache cache;
+
+  /// @param quiet whether to show no progress
+  public ImageTransfers(CommandContext context, EngineClient client, boolean quiet) {
+    this.context = context;
+    this.client = client;
+    activity = new Activity(context, quiet);
+    uploads = new Uploads(client, activity, context::nanoTime);
+    cache = new UserCache(context.environment(), context.now());
+  }
+
+  /// Pushes the image of the first builder that has it, or else the daemon's, and returns its
+  /// digest.
+  public String push(ImageName name) throws IOException {
+    var tag = name.familiar();
+    var _ = uploads.missing(List.of());
+    try (var workspace = new Workspace()) {
+      var builder =
+          Builder.find(
+              context.environment(), workspace, cache.scratch(), each -> each.inspect(tag) != null);
+      activity.say(tag + ": exporting from " + builder.tool().name());
+      try (var export = new Export(builder, uploads, cache)) {
+        return uploads.push(tag, export.image(tag).withTags(List.of(tag)), "").getDigest();
+      }
+    } catch (Builder.Missing e) {
+      return pushDaemons(name, e);
+    } finally {
+      activity.clear();
+    }
+  }
+
+  /// A manager copies its own image to the cluster when it tags it.
+  private String pushDaemons(ImageName name, Builder.Missing builders) throws IOException {
+    var tag = name.familiar();
+    try {
+      tag(tag, name);
+    } catch (ApiException e) {
+      throw e.status() == 404
+          ? new FailureException("no such image: %s (%s)".formatted(tag, builders.getMessage()))
+          : e;
+    }
+    activity.say("%s: this is the daemon's image (%s)".formatted(tag, builders.getMessage()));
+    return uploads.stored().stream()
+        .filter(image -> image.getTagsList().contains(tag))
+        .findFirst()
+        .orElseThrow(() -> new FailureException(tag + " has just been removed"))
+        .getDigest();
+  }
+
+  /// Gives an image another name.
+  public void tag(String source, ImageName target) throws IOException {
+    var query =
+        Query.of("/images", source)
+            .path("/tag")
+            .with("repo", target.host() + "/" + target.repository())
+            .with("tag", target.tag());
+    var _ = client.patiently(Uploads.COMMIT_SECONDS, () -> client.post(query.toString(), null));
+  }
+
+  /// Loads the images of an archive or a directory, and prints their names.
+  ///
+  /// @param file null for standard input
+  public void load(@Nullable Path file) throws IOException {
+    var isManager = isManager();
+    if (file != null && Files.isDirectory(file)) {
+      load(ImageArchive.read(file), isManager);
+      return;
+    }
+    try (var archive = spool(file)) {
+      load(ImageArchive.read(archive), isManager);
+    }
+  }
+
+  private void load(List<PackedImage> images, boolean isManager) throws IOException {
+    for (var image : images) {
+      send(image, isManager);
+      image.tags().forEach(tag -> context.println("Loaded image: " + tag));
+      if (image.tags().isEmpty()) {
+        context.println("Loaded image ID: " + image.top().digest());
+      }
+    }
+  }
+
+  /// Makes an image of a root file system, and returns its digest.
+  ///
+  /// @param file null for standard input
+  /// @param platform null for the daemon's
+  public String importFiles(
+      @Nullable Path file, ImageName name, @Nullable String platform, List<String> changes)
+      throws IOException {
+    var chosen = platform != null ? platform : daemonsPlatform();
+    var settings = UsageException.unless(() -> new ImageImport(chosen, changes));
+    var isManager = isManager();
+    if (file != null && Files.isDirectory(file)) {
+      throw new FailureException(
+          "%1$s is a directory: pack it, as with \"tar -C %1$s -c . |\"".formatted(file));
+    }
+    try (var files = spool(file)) {
+      var _ = NativeCrypto.useFor(files.size());
+      var image = settings.of(files).withTags(List.of(name.familiar()));
+      send(image, isManager);
+      return image.top().digest();
+    }
+  }
+
+  private String daemonsPlatform() throws IOException {
+    var version = new TypedClient(client).get("/version", VersionInfo.getDefaultInstance());
+    return version.getOs() + "/" + version.getArch();
+  }
+
+  private Spool spool(@Nullable Path file) throws IOException {
+    return file == null ? Spool.of(System.in, cache.scratch()) : Spool.of(file, cache.scratch());
+  }
+
+  private boolean isManager() throws IOException {
+    try {
+      var _ = uploads.missing(List.of());
+      return true;
+    } catch (ApiException e) {
+      if (e.status() != NOT_A_MANAGER) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private void send(PackedImage image, boolean isManager) throws IOException {
+    var name = image.tags().isEmpty() ? Human.shortId(image.top().hex()) : image.tags().getFirst();
+    try {
+      if (isManager) {
+        var _ = uploads.push(name, image, "");
+      } else {
+        uploads.load(name, image);
+      }
+    } finally {
+      activity.clear();
+    }
+  }
+
+  /// Writes an archive. A file appears only when it is complete.
+  ///
+  /// @param file null for standard output
+  public void save(List<String> names, @Nullable Path file) throws IOException {
+    var query = Query.of("/images/get");
+    names.forEach(name -> query.with("names", name));
+    Blob.Content archive = () -> client.stream(query.toString()).body();
+    if (file == null) {
+      Blob.copy(archive, new FileOutputStream(FileDescriptor.out));
+    } else if (Files.exists(file) && !Files.isRegularFile(file)) {
+      write(archive, file);
+    } else {
+      var target = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
+      try (var workspace = new Workspace()) {
+        var partial =
+            workspace.directoryIn(target.resolveSibling("").toRealPath()).resolve("archive");
+        write(archive, partial);
+        Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+      }
+    }
+  }
+
+  private static void write(Blob.Content archive, Path file) throws IOException {
+    try (var out = Files.newOutputStream(file)) {
+      Blob.copy(archive, out);
+    }
+  }
+}

@@ -34,6 +34,9 @@ public record ConvergenceRules(
   /// Maximum slots in an answer; the rest are only counted.
   public static final int SLOTS_MAX = 20;
 
+  /// The cause in the status of a rollback that a user has asked for.
+  public static final String MANUAL_ROLLBACK = "manually requested rollback";
+
   /// The default monitoring period of process services, which start at once or not at all.
   private static final Duration MONITOR_PROCESS = Duration.ofSeconds(1);
 
@@ -79,9 +82,11 @@ public record ConvergenceRules(
     }
     // An update that was rolled back has failed. A rollback uses up the previous spec, while a
     // change of a rollback's options keeps it.
+    // A user's rollback fails only for somebody who has been watching another change.
     var update = service.getUpdateStatus();
     return update.getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
             && !request.getRollback()
+            && (request.hasObserved() || !update.getMessage().endsWith(MANUAL_ROLLBACK))
             && !service.hasPreviousSpec()
         ? failed("service rolled back: " + update.getMessage())
         : end(CONVERGENCE_STATE_CONVERGED, "");

@@ -10,6 +10,8 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.Task;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,9 +34,27 @@ public final class Kinds {
 
   public static final Kind<Image> IMAGE = new ImageKind();
 
+  public static final Kind<Stack> STACK =
+      new NamedKind<>(Stack.getDefaultInstance(), Limits.OBJECTS);
+
+  /// Has room for the kept revisions of all stacks, and for those that are on their way.
+  public static final Kind<StackDefinition> STACK_DEFINITION =
+      new Kind<>(StackDefinition.getDefaultInstance(), 16 * Limits.OBJECTS);
+
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
-      withTheOthers(List.of(CLUSTER, CONFIG, SECRET, NETWORK, NODE, IMAGE, SERVICE, TASK));
+      withTheOthers(
+          List.of(
+              CLUSTER,
+              CONFIG,
+              SECRET,
+              NETWORK,
+              NODE,
+              IMAGE,
+              SERVICE,
+              TASK,
+              STACK_DEFINITION,
+              STACK));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

@@ -16,6 +16,7 @@ import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.CreatedService;
+import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.InitRequest;
@@ -24,6 +25,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.RejoinRequest;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpgradeRequest;
@@ -181,6 +183,15 @@ final class AuditEntry {
       case UpgradeRequest upgrade -> {
         target(upgrade.getDigest());
         changes(UpgradeRequest.getDefaultInstance(), upgrade, keepsOwn);
+      }
+      case DeployStackRequest deploy -> {
+        detail("Only", String.join(",", deploy.getOnlyList()));
+        detail("Prune", deploy.getPrune() ? "true" : "");
+        detail("DryRun", deploy.getDryRun() ? "true" : "");
+      }
+      case RollbackStackRequest back -> {
+        detail("Revision", back.getRevision() == 0 ? "" : Long.toString(back.getRevision()));
+        detail("DryRun", back.getDryRun() ? "true" : "");
       }
       case CommitImageRequest commit -> {
         target(commit.getTagsCount() == 0 ? commit.getDigest() : commit.getTags(0));

@@ -32,6 +32,7 @@ import dev.skein.api.route.service.ConfigRoutes;
 import dev.skein.api.route.service.ConvergenceRoutes;
 import dev.skein.api.route.service.RearrangeRoutes;
 import dev.skein.api.route.service.ServiceRoutes;
+import dev.skein.api.route.service.StackRoutes;
 import dev.skein.api.route.service.StatsRoutes;
 import dev.skein.api.route.service.TaskRoutes;
 import dev.skein.api.route.swarm.BackupRoutes;
@@ -85,6 +86,7 @@ public final class RouteTable {
     table.addAll(new NetworkRoutes(client, node, containers, clock).operations());
     table.addAll(new ServiceRoutes(client, node, names).operations());
     table.addAll(new ConvergenceRoutes(client).operations());
+    table.addAll(new StackRoutes(client).operations());
     table.addAll(new UpgradeRoutes(client).operations());
     table.addAll(tasks.operations());
     table.addAll(new ImageRoutes(node, images, clock).operations());

@@ -3,21 +3,29 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
+import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
+import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
 import dev.skein.state.ratis.PeerStatus;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -47,6 +55,16 @@ public final class Admission {
   /// Validates the spec of a joining node.
   public static void requireValid(NodeSpec spec) throws Rejection {
     NodeAdmission.check(spec);
+  }
+
+  /// Validates the labels of an object.
+  public static void requireValidLabels(Kind<?> kind, Map<String, String> labels) throws Rejection {
+    ServiceSpecRules.checkLabels(kind.toString(), labels);
+  }
+
+  /// A service's spec as it is stored, except that its networks have no ids yet.
+  public static ServiceSpec tidied(ServiceSpec spec) {
+    return ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec));
   }
 
   /// An accepted mutation.
@@ -108,7 +126,7 @@ public final class Admission {
   }
 
   /// Refuses fields that some managers don't know yet: those managers would stop.
-  static void requireKnown(ClusterState state, Message object) throws Rejection {
+  public static void requireKnown(ClusterState state, Message object) throws Rejection {
     var newer = Features.beyond(Features.level(state.cluster()), object);
     if (newer != null) {
       var leaderKnows = Features.beyond(Features.PROGRAM, object) == null;
@@ -129,7 +147,7 @@ public final class Admission {
           ServiceAdmission.update(state, request, now);
       case Mutation.Autoscale decided -> ServiceAdmission.autoscale(state, decided);
       case Mutation.WithRules own -> own.decide(state);
-      case Mutation.RemoveService(var request) -> ServiceAdmission.remove(state, request);
+      case Mutation.RemoveService(var request) -> removeService(state, request);
       case Mutation.UpdateNode(var request, var now) -> nodes.update(state, request, now);
       case Mutation.RemoveNode(var request) -> nodes.remove(state, request);
       case Mutation.UpdateCluster(var request, var now) -> cluster.update(state, request, now);
@@ -140,6 +158,14 @@ public final class Admission {
       case Mutation.RemoveObject(var request) ->
           rules(request.getKindValue()).remove(state, request.getRef());
     };
+  }
+
+  private static Admitted removeService(ClusterState state, RemoveServiceRequest request)
+      throws Rejection {
+    var removal = ServiceAdmission.remove(state, request);
+    var changes = new ArrayList<>(removal.changes());
+    changes.addAll(Stacks.interruption(state, Lookup.service(state, removal.id())));
+    return new Admitted(removal.id(), changes, removal.warnings());
   }
 
   private static KindRules<?> rules(Object object) throws Rejection {

@@ -14,12 +14,16 @@ import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.StackRequests;
+import dev.skein.manager.stack.StackViews;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateObjectResponse;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.proto.v1.ExplainServiceRequest;
@@ -30,6 +34,7 @@ import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.LeadNodeResponse;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
+import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.RearrangeRequest;
@@ -40,7 +45,12 @@ import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RemoveObjectResponse;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RemoveServiceResponse;
+import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.StackHistory;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackRequest;
+import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.StatsRequest;
 import dev.skein.proto.v1.StatsResponse;
 import dev.skein.proto.v1.UpdateClusterRequest;
@@ -109,6 +119,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private final IdSource ids;
   private final InstantSource clock;
   private final Executor streams;
+  private final StackRequests stacks;
 
   /// @param peers the Raft group's members as this manager sees them
   /// @param succession transfers leadership to another member
@@ -136,6 +147,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     this.ids = ids;
     this.clock = clock;
     this.streams = streams;
+    this.stacks = new StackRequests(store, mutations, ids, clock);
   }
 
   // ---- Reading
@@ -409,6 +421,41 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           }
           return RearrangeAdmission.proposal(Answer.await(store.read()), request);
         });
+  }
+
+  // ---- Stacks
+
+  @Override
+  public void deployStack(
+      DeployStackRequest request, StreamObserver<DeployStackResponse> observer) {
+    Answer.to(observer, () -> stacks.deploy(request));
+  }
+
+  @Override
+  public void rollbackStack(
+      RollbackStackRequest request, StreamObserver<DeployStackResponse> observer) {
+    Answer.to(observer, () -> stacks.rollback(request));
+  }
+
+  @Override
+  public void removeStack(StackRequest request, StreamObserver<DeployStackResponse> observer) {
+    Answer.to(observer, () -> stacks.remove(request.getName()));
+  }
+
+  @Override
+  public void listStacks(ListStacksRequest request, StreamObserver<StackList> observer) {
+    Answer.to(observer, () -> StackViews.list(Answer.await(store.read())));
+  }
+
+  @Override
+  public void getStackStatus(StackRequest request, StreamObserver<StackStatus> observer) {
+    Answer.to(
+        observer, () -> StackViews.status(Answer.await(store.read()), request, clock.instant()));
+  }
+
+  @Override
+  public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
+    Answer.to(observer, () -> StackViews.history(Answer.await(store.read()), request.getName()));
   }
 
   /// Commits a mutation, then answers. Doesn't block.

@@ -20,6 +20,7 @@ public final class ImageUsers {
             .forEach(name -> add(name, "service " + service.getSpec().getName()));
       }
     }
+    StackImages.named(state).forEach(name -> add(name, "a kept revision of a stack"));
   }
 
   private void add(ImageName name, String user) {

@@ -62,16 +62,16 @@ public final class ServiceImages {
         .map(image -> service.getRegistryAuthsMap().get(image.host()));
   }
 
-  /// Those of the images that a service runs, or would run after a rollback.
+  /// Those of the images that a service runs, or would run after its own or its stack's rollback.
   public static ImageNames named(ClusterState state, ImageNames asked) {
     var candidates = new HashSet<>(asked.getNamesList());
     var named = ImageNames.newBuilder();
-    for (var service : state.services().values()) {
-      images(service)
-          .map(image -> image.canonical().toString())
-          .filter(candidates::remove)
-          .forEach(named::addNames);
-    }
+    Stream.concat(
+            state.services().values().stream().flatMap(ServiceImages::images),
+            StackImages.named(state))
+        .map(image -> image.canonical().toString())
+        .filter(candidates::remove)
+        .forEach(named::addNames);
     return named.build();
   }
 

@@ -1,7 +1,9 @@
 package dev.skein.manager.plan;
 
+import com.google.protobuf.Message;
 import dev.skein.manager.fact.Lineages;
 import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Stacks;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -20,6 +22,7 @@ public final class Dirty {
   private boolean cluster;
   private boolean superseded;
   private boolean images;
+  private boolean stacks;
   private boolean everything;
   private final Lineages lineages = new Lineages();
 
@@ -42,6 +45,7 @@ public final class Dirty {
 
   /// Marks the keys that a change affects.
   public void mark(ObjectChange<?> change) {
+    stacks |= concernsStacks(change);
     if (change.object() instanceof Task task) {
       // A task keeps its slot, unless it is a global service's and gets a node.
       if (task.getSlot() == 0 && change.before() instanceof Task before) {
@@ -56,9 +60,24 @@ public final class Dirty {
       superseded |= config.getSuperseded();
     } else if (change.is(Kinds.IMAGE)) {
       images = true;
+    } else if (change.is(Kinds.STACK_DEFINITION)) {
+      // It keeps versions and images.
+      superseded = true;
+      images = true;
     } else if (change.is(Kinds.CLUSTER) || change.is(Kinds.NETWORK)) {
       cluster = true;
     }
+  }
+
+  /// A stack may have lost its last object when one gives up its name.
+  private static <M extends Message> boolean concernsStacks(ObjectChange<M> change) {
+    var kind = change.kind();
+    var after = change.after();
+    return change.is(Kinds.STACK)
+        || change.is(Kinds.STACK_DEFINITION)
+        || (Stacks.KINDS.contains(kind)
+            && (after == null || kind.name(after) == null)
+            && !Stacks.owner(kind, change.object()).isEmpty());
   }
 
   public void mark(DirtyKey key) {
@@ -67,6 +86,7 @@ public final class Dirty {
       case DirtyKey.OfNode node -> nodes.add(node.id());
       case DirtyKey.OfSlot slot -> slots.add(slot.slot());
       case DirtyKey.OfImages _ -> images = true;
+      case DirtyKey.OfStacks _ -> stacks = true;
     }
   }
 
@@ -81,6 +101,7 @@ public final class Dirty {
     return !cluster
         && !superseded
         && !images
+        && !stacks
         && !everything
         && services.isEmpty()
         && nodes.isEmpty()
@@ -96,6 +117,11 @@ public final class Dirty {
   /// Whether a secret or config may have got a new version.
   public boolean superseded() {
     return superseded || everything;
+  }
+
+  /// Whether the stacks are to be examined.
+  public boolean stacks() {
+    return stacks || everything;
   }
 
   /// Whether the cluster's images are to be examined.

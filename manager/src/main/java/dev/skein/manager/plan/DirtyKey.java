@@ -11,4 +11,6 @@ public sealed interface DirtyKey {
   record OfSlot(Slot slot) implements DirtyKey {}
 
   record OfImages() implements DirtyKey {}
+
+  record OfStacks() implements DirtyKey {}
 }

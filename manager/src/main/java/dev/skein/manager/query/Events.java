@@ -4,15 +4,19 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.JobStatus;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -71,6 +75,31 @@ final class Events {
   /// Users see a new version as its creation; former versions have no name any more.
   static Event.@Nullable Builder config(Commit commit, ObjectChange<Config> change) {
     return change.object().getSuperseded() ? null : named(commit, change);
+  }
+
+  /// Null unless the stack comes or goes, or a deployment begins or ends.
+  static Event.@Nullable Builder stack(Commit commit, ObjectChange<Stack> change) {
+    var event = named(commit, change);
+    var before = change.before();
+    var after = change.after();
+    if (after == null) {
+      return event;
+    }
+    var latest = Stacks.latest(after);
+    var earlier = before == null ? StackRevision.getDefaultInstance() : Stacks.latest(before);
+    event.putAttributes("revision", Long.toString(latest.getNumber()));
+    event.putAttributes("state", word(latest.getState(), "DEPLOYMENT_STATE_"));
+    for (var revision : after.getRevisionsList()) {
+      // A failure may begin its rollback in the same change.
+      if (revision.getNumber() == earlier.getNumber()
+          && revision.getState() != earlier.getState()
+          && revision.getState() == DeploymentState.DEPLOYMENT_STATE_FAILED) {
+        event.putAttributes("err", revision.getMessage());
+      }
+    }
+    var isSame =
+        latest.getNumber() == earlier.getNumber() && latest.getState() == earlier.getState();
+    return isSame ? null : event;
   }
 
   /// Null unless the image comes or goes, or its tags or its number of copies change.

@@ -49,6 +49,11 @@ record KindView<M extends Message>(
                   new ObjectFilter.Choice<>(state.objects(Kinds.CLUSTER).values(), _ -> true),
               (_, cluster) -> ObjectView.cluster(cluster),
               Events::named),
+          plain(
+              Kinds.STACK,
+              (_, stack) -> stack.toBuilder().clearRegistryAuths().build(),
+              Events::stack),
+          plain(Kinds.STACK_DEFINITION, (_, definition) -> definition, (_, _) -> null),
           plain(Kinds.IMAGE, (_, image) -> image, Events::storedImage),
           plain(Kinds.CONFIG, (_, config) -> config, Events::config),
           plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), Events::config));

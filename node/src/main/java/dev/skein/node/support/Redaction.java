@@ -29,6 +29,8 @@ final class Redaction {
           ContainerNetwork container_id target names
           ContainerSpec image hostname dir user groups stop_signal capability_add capability_drop
           ContainerStatus container_id
+          Dependency service
+          DeploymentMark stack_id
           DiscreteGenericResource kind
           DriverConfig name
           EngineDescription engine_version
@@ -55,6 +57,9 @@ final class Redaction {
           SecretReference secret_id secret_name
           ServiceSpec aliases
           SpreadPreference spread_descriptor
+          StackDefinition untouched
+          StackRevision definition_id removals failed_task_id user
+          StackServiceStatus name
           Task service_id node_id moved_from
           TaskSpec runtime
           Ulimit name
@@ -80,6 +85,8 @@ final class Redaction {
           Node manager_problem
           NodeStatus message
           Rearrangement message
+          StackRevision message
+          StackServiceStatus message
           TaskStatus message err
           UpdateStatus message
           Upgrade message regression

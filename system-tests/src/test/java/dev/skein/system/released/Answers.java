@@ -1,5 +1,6 @@
 package dev.skein.system.released;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
@@ -59,6 +60,13 @@ public final class Answers {
     return switch (kind) {
       case "cluster" -> List.of(client.object(route));
       case "image" -> client.list("/images/json").asList();
+      case "stack" ->
+          client
+              .find(route)
+              .map(all -> all.getAsJsonArray("Stacks"))
+              .map(JsonArray::asList)
+              .orElse(List.of());
+      case "stack_definition" -> List.of();
       case "volume" ->
           client.find(route).map(all -> all.getAsJsonArray("Volumes").asList()).orElse(List.of());
       default -> client.list(route).asList();
@@ -70,7 +78,7 @@ public final class Answers {
       case "node" -> Json.text(object, "Description.Hostname");
       case "task" -> Json.text(object, "ServiceName") + "/" + Json.text(object, "ID");
       case "image" -> Json.text(object, "Id");
-      case "network", "volume" -> Json.text(object, "Name");
+      case "network", "stack", "volume" -> Json.text(object, "Name");
       default -> Json.text(object, "Spec.Name");
     };
   }

@@ -16,7 +16,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// The promise about data, as far as it can be checked without a daemon.
 final class ReleasedDataTest {
   /// The kinds that no `create` command makes.
-  private static final Set<Object> IMPLICIT = Set.of(Kinds.CLUSTER, Kinds.NODE, Kinds.TASK);
+  private static final Set<Object> IMPLICIT =
+      Set.of(Kinds.STACK_DEFINITION, Kinds.CLUSTER, Kinds.NODE, Kinds.TASK);
 
   @ParameterizedTest
   @MethodSource("dev.skein.system.released.Release#all")
@@ -59,6 +60,8 @@ final class ReleasedDataTest {
         release.surface("protobuf.txt").stream()
             .filter(entry -> entry.startsWith("field skein.v1.Object."))
             .map(entry -> entry.replaceAll(".*Object\\.(\\w+) .*", "$1"))
+            // No operation lists them, and each stack has one.
+            .filter(kind -> !kind.equals("stack_definition"))
             .toList();
     assertThat(kinds).isNotEmpty();
     for (var file : Set.of("stored.txt", "answered.txt")) {

@@ -20,6 +20,7 @@ import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.model.Features;
 import dev.skein.model.ServiceCounts;
+import dev.skein.model.SpecDefaults;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
 import dev.skein.proto.v1.CreatedService;

@@ -18,6 +18,7 @@ import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.update.UpdatePlanner;
+import dev.skein.manager.stack.StackPlanner;
 import dev.skein.model.Features;
 import dev.skein.state.IdSource;
 import java.util.List;
@@ -28,10 +29,11 @@ public final class Planners {
 
   /// Creates planners for one [ControlCore] or [ControlLoop].
   ///
-  /// @param ids creates the ids of new tasks and rearrangements
+  /// @param ids creates the ids of new objects
   public static List<Planner> create(IdSource ids) {
     var tasks = new TaskFactory(ids);
     return List.of(
+        new StackPlanner(ids),
         new FeaturePlanner(Features.PROGRAM),
         new ClaimPlanner((service, node) -> Requirements.of(service).constraintsHold(node)),
         new RotationPlanner(),

@@ -83,6 +83,7 @@ final class SizeGuard {
       case DirtyKey.OfSlot(var slot) -> Kinds.SERVICE + " " + slot.serviceId();
       case DirtyKey.OfNode(var id) -> Kinds.NODE + " " + id;
       case DirtyKey.OfImages _ -> Kinds.IMAGE.toString();
+      case DirtyKey.OfStacks _ -> Kinds.STACK.toString();
     };
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.reap;
 
+import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
@@ -9,19 +10,25 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.PersistentMap;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Removes the former versions of secrets and configs that no task and no rollback can need.
 public final class VersionPlanner implements Planner {
+  private @Nullable PersistentMap<StackDefinition> definitions;
+  private Set<String> ofDefinitions = Set.of();
+
   @Override
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var removals = new TreeMap<String, Change>();
@@ -34,9 +41,22 @@ public final class VersionPlanner implements Planner {
       }
     }
     if (!removals.isEmpty()) {
+      removals.keySet().removeAll(neededByStacks(state));
+    }
+    if (!removals.isEmpty()) {
       removals.keySet().removeAll(needed(state));
     }
     return new Plan(List.copyOf(removals.values()), List.of());
+  }
+
+  private Set<String> neededByStacks(ClusterState state) {
+    var present = state.objects(Kinds.STACK_DEFINITION);
+    if (present != definitions) {
+      definitions = present;
+      ofDefinitions =
+          present.values().stream().flatMap(Stacks::versions).collect(Collectors.toSet());
+    }
+    return ofDefinitions;
   }
 
   private static Set<String> needed(ClusterState state) {

@@ -1,19 +1,16 @@
-package dev.skein.api.route.service;
+package dev.skein.model;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateConfig;
 
-/// Fills in a spec's effective defaults for clients that request them. The stored spec stays as the
-/// user wrote it.
-final class SpecDefaults {
+/// Fills in a spec's effective defaults for those who show or compare it. The stored spec stays as
+/// the user wrote it.
+public final class SpecDefaults {
   private SpecDefaults() {}
 
-  static ServiceSpec inserted(ServiceSpec spec) {
+  public static ServiceSpec inserted(ServiceSpec spec) {
     var filled = spec.toBuilder();
     if (!Mode.of(spec).isJob()) {
       filled.setUpdateConfig(inserted(spec.getUpdateConfig(), Defaults.updateFailureAction(spec)));

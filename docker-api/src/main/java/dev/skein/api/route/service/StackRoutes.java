@@ -1,0 +1,114 @@
+package dev.skein.api.route.service;
+
+import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.api.route.image.ProcessImage;
+import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.ListStacksRequest;
+import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.StackHistory;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackRequest;
+import dev.skein.proto.v1.StackStatus;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.util.List;
+
+/// `/skein/v1/stacks`: stacks with their revisions.
+public record StackRoutes(ControlClient control) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("GET /skein/v1/stacks", "stack.list", VIEW)
+            .answers(
+                StackList.class,
+                _ -> call(stub -> stub.listStacks(ListStacksRequest.getDefaultInstance()))),
+        operation("POST /skein/v1/stacks/{name}/deploy", "stack.deploy", DEPLOY)
+            .takes(DeployStackRequest.class)
+            .answers(DeployStackResponse.class, this::deploy),
+        operation("POST /skein/v1/stacks/{name}/rollback", "stack.rollback", DEPLOY)
+            .takes(RollbackStackRequest.class)
+            .answers(DeployStackResponse.class, this::rollback),
+        operation("GET /skein/v1/stacks/{name}/status?revision", "stack.status", VIEW)
+            .answers(StackStatus.class, this::status),
+        operation("GET /skein/v1/stacks/{name}/history", "stack.history", VIEW)
+            .answers(
+                StackHistory.class,
+                request -> call(stub -> stub.getStackHistory(named(request).build()))),
+        operation("DELETE /skein/v1/stacks/{name}", "stack.remove", DEPLOY)
+            .answers(
+                DeployStackResponse.class,
+                request -> change(request, stub -> stub.removeStack(named(request).build()))));
+  }
+
+  private DeployStackResponse deploy(ApiRequest<DeployStackRequest> request)
+      throws StatusException {
+    var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
+    for (var service : asked.getContentBuilder().getServicesBuilderList()) {
+      service.setSpec(ProcessImage.normalized(service.getSpec()));
+    }
+    return change(request, stub -> stub.deployStack(asked.build()));
+  }
+
+  private DeployStackResponse rollback(ApiRequest<RollbackStackRequest> request)
+      throws StatusException {
+    var asked = request.body().toBuilder().setName(name(request, request.body().getName()));
+    return change(request, stub -> stub.rollbackStack(asked.build()));
+  }
+
+  private StackStatus status(ApiRequest<?> request) throws StatusException {
+    var revision = request.integer("revision");
+    if (revision != null && revision < 0) {
+      throw badRequest("invalid 'revision' value '" + revision + "', expected 0 or more");
+    }
+    var asked = named(request).setRevision(revision == null ? 0 : revision);
+    return call(stub -> stub.getStackStatus(asked.build()));
+  }
+
+  private static StackRequest.Builder named(ApiRequest<?> request) {
+    return StackRequest.newBuilder().setName(request.parameter("name"));
+  }
+
+  private static String name(ApiRequest<?> request, String inBody) {
+    var name = request.parameter("name");
+    if (!inBody.isEmpty() && !inBody.equals(name)) {
+      throw badRequest("the path names the stack %s, and the body %s".formatted(name, inBody));
+    }
+    return name;
+  }
+
+  @FunctionalInterface
+  private interface Call<T> {
+    T on(ControlBlockingV2Stub stub) throws StatusException;
+  }
+
+  private DeployStackResponse change(ApiRequest<?> request, Call<DeployStackResponse> call)
+      throws StatusException {
+    var answer = call(call);
+    request.answerAt(answer.getIndex());
+    return answer;
+  }
+
+  private <T> T call(Call<T> call) throws StatusException {
+    try {
+      return call.on(control.call());
+    } catch (StatusException failure) {
+      if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
+        throw failure;
+      }
+      throw Status.UNIMPLEMENTED
+          .withDescription(
+              "the leader runs an older version, which has no stack objects: update skein on all"
+                  + " managers, or use \"docker stack\"")
+          .withCause(failure)
+          .asException();
+    }
+  }
+}

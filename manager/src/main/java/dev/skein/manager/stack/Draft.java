@@ -1,0 +1,303 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.model.Defaults;
+import dev.skein.model.FileReference;
+import dev.skein.model.Mode;
+import dev.skein.model.Networks;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.CreateObjectRequest;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.DependencyCondition;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Makes a definition of a request: what it deploys, and beside that what else of the stack runs
+/// and stays. New data becomes versions that have no name yet.
+final class Draft {
+  /// The services of a stack.
+  static final int SERVICES_MAX = 500;
+
+  private final ClusterState state;
+  private final DeployStackRequest request;
+  private final String name;
+  private final UnaryOperator<String> ids;
+  private final Problems problems;
+  private final Scratch scratch;
+  private final StackDefinition.Builder definition = StackDefinition.newBuilder();
+  private final List<Change> versions = new ArrayList<>();
+  private final List<String> removals = new ArrayList<>();
+  private final List<StackDefinition> earlier;
+
+  /// @param stack without revisions if it is new
+  /// @param ids gives the same id whenever it gets the same key
+  Draft(
+      ClusterState state,
+      Stack stack,
+      DeployStackRequest request,
+      UnaryOperator<String> ids,
+      Problems problems,
+      Instant now) {
+    this.state = state;
+    this.request = request;
+    this.name = request.getName();
+    this.ids = ids;
+    this.problems = problems;
+    this.scratch = new Scratch(state, now);
+    this.earlier =
+        stack.getRevisionsList().stream().map(each -> Stacks.definition(state, each)).toList();
+    var content = request.getContent();
+    var listed = byName(Kinds.SERVICE, content.getServicesList(), each -> each.getSpec().getName());
+    var chosen = new LinkedHashMap<>(listed);
+    if (request.getOnlyCount() > 0) {
+      chosen.keySet().retainAll(request.getOnlyList());
+      request.getOnlyList().stream()
+          .filter(each -> !listed.containsKey(each))
+          .forEach(each -> problems.add("service " + each, "the file has no such service"));
+    }
+    var tasks = chosen.values().stream().map(each -> each.getSpec().getTaskTemplate()).toList();
+    var running = Definitions.ofRunning(state, name).build();
+    addNetworks(tasks, running);
+    addFiles(Kinds.SECRET, content.getSecretsList(), tasks, running, definition::addSecrets);
+    addFiles(Kinds.CONFIG, content.getConfigsList(), tasks, running, definition::addConfigs);
+
+    var services = new LinkedHashMap<String, StackService>();
+    chosen.forEach((key, each) -> services.put(key, defined(each)));
+    for (var each : running.getServicesList()) {
+      var key = each.getSpec().getName();
+      if (request.getPrune() && !listed.containsKey(key)) {
+        removals.add(key);
+      } else if (!chosen.containsKey(key)) {
+        services.put(key, each.toBuilder().addAllDependsOn(formerDependencies(key)).build());
+        definition.addUntouched(key);
+      }
+    }
+    if (services.size() > SERVICES_MAX) {
+      problems.add(
+          "stack " + name,
+          "%d services exceed the limit of %d".formatted(services.size(), SERVICES_MAX));
+      return;
+    }
+    chosen.values().forEach(each -> checkDependencies(each, services));
+    var placed = new HashSet<String>();
+    services.keySet().forEach(key -> place(key, services, placed, new ArrayList<>()));
+  }
+
+  StackDefinition.Builder definition() {
+    return definition;
+  }
+
+  /// Create the new versions of secrets and configs.
+  List<Change> versions() {
+    return versions;
+  }
+
+  /// The services that are pruned.
+  List<String> removals() {
+    return removals;
+  }
+
+  private <T> Map<String, T> byName(Kind<?> kind, List<T> all, Function<T, String> key) {
+    var named = new LinkedHashMap<String, T>();
+    var seen = new TreeSet<String>(String.CASE_INSENSITIVE_ORDER);
+    for (var each : all) {
+      if (seen.add(key.apply(each))) {
+        named.put(key.apply(each), each);
+      } else {
+        problems.add(kind + " " + key.apply(each), "the stack has two of this name");
+      }
+    }
+    return named;
+  }
+
+  private void addNetworks(List<TaskSpec> tasks, StackDefinition running) {
+    var listed =
+        byName(Kinds.NETWORK, request.getContent().getNetworksList(), NetworkSpec::getName);
+    var networks = new TreeMap<String, NetworkSpec>();
+    for (var present : running.getNetworksList()) {
+      if (!request.getPrune() || listed.containsKey(present.getName())) {
+        networks.put(present.getName(), present);
+      }
+    }
+    for (var spec : listed.values()) {
+      if (request.getOnlyCount() == 0
+          || tasks.stream().anyMatch(task -> Networks.joins(task, spec.getName()))) {
+        networks.put(spec.getName(), spec.toBuilder().putLabels(Stacks.LABEL, name).build());
+      }
+    }
+    definition.addAllNetworks(networks.values());
+  }
+
+  private void addFiles(
+      Kind<Config> kind,
+      List<ConfigSpec> specs,
+      List<TaskSpec> tasks,
+      StackDefinition running,
+      Consumer<Config> add) {
+    var listed = byName(kind, specs, ConfigSpec::getName);
+    var files = new TreeMap<String, Config>();
+    for (var present : Resources.files(running, kind)) {
+      if (!request.getPrune() || listed.containsKey(present.getSpec().getName())) {
+        files.put(present.getSpec().getName(), present);
+      }
+    }
+    var used =
+        tasks.stream()
+            .flatMap(task -> FileReference.of(task).stream())
+            .filter(file -> Kinds.of(file).equals(kind))
+            .map(FileReference::name)
+            .collect(Collectors.toSet());
+    for (var given : listed.values()) {
+      if (request.getOnlyCount() == 0 || used.contains(given.getName())) {
+        var spec = given.toBuilder().putLabels(Stacks.LABEL, name).build();
+        var version = Config.newBuilder().setId(version(kind, spec)).setSpec(spec).build();
+        files.put(spec.getName(), Definitions.withoutData(version));
+      }
+    }
+    files.values().forEach(add);
+  }
+
+  /// The id of a version with this data: the present one, one that a revision keeps, or a new one.
+  private String version(Kind<Config> kind, ConfigSpec spec) {
+    var id = ids.apply(kind + " " + spec.getName());
+    var present = state.byName(kind, spec.getName());
+    var kept =
+        earlier.stream().flatMap(each -> Resources.files(each, kind).stream()).map(Config::getId);
+    var known =
+        Stream.concat(Stream.of(present == null ? "" : present.getId(), id), kept)
+            .map(state.objects(kind)::get)
+            .filter(Objects::nonNull)
+            .filter(each -> withoutLabels(each.getSpec()).equals(withoutLabels(spec)))
+            .findFirst();
+    var subject = kind + " " + spec.getName();
+    if (known.isPresent()) {
+      problems.check(subject, () -> Admission.requireValidLabels(kind, spec.getLabelsMap()));
+      return known.get().getId();
+    }
+    var version = Config.newBuilder().setId(id).setSpec(spec).setSuperseded(true).build();
+    problems.check(
+        subject,
+        () -> {
+          if (present != null) {
+            Resources.retire(scratch, kind, present);
+          }
+          var creation = CreateObjectRequest.newBuilder().setObject(kind.wrap(version));
+          scratch.admit(new Mutation.CreateObject(creation.build(), id));
+        });
+    versions.add(ChangeSets.create(kind, version));
+    return id;
+  }
+
+  private static ConfigSpec withoutLabels(ConfigSpec spec) {
+    return spec.toBuilder().clearLabels().build();
+  }
+
+  private StackService defined(StackService given) {
+    var labelled = Admission.tidied(given.getSpec()).toBuilder().putLabels(Stacks.LABEL, name);
+    labelled.getTaskTemplateBuilder().clearForceUpdate();
+    var own = definition.build();
+    var spec =
+        Definitions.withFiles(
+            Definitions.withNetworkNames(state, labelled.build()),
+            file ->
+                Resources.files(own, Kinds.of(file)).stream()
+                    .filter(each -> each.getSpec().getName().equals(file.name()))
+                    .map(Config::getId)
+                    .findFirst()
+                    .orElse(""));
+    return given.toBuilder()
+        .setSpec(Definitions.withRunningImage(spec, state.serviceByName(spec.getName())))
+        .build();
+  }
+
+  /// A rollback needs the order of the services that this request leaves alone, too.
+  private List<Dependency> formerDependencies(String service) {
+    return earlier.stream()
+        .skip(Math.max(0, earlier.size() - 1))
+        .flatMap(each -> each.getServicesList().stream())
+        .filter(each -> each.getSpec().getName().equals(service))
+        .flatMap(each -> each.getDependsOnList().stream())
+        .toList();
+  }
+
+  private void checkDependencies(StackService service, Map<String, StackService> services) {
+    var subject = "service " + service.getSpec().getName();
+    for (var dependency : service.getDependsOnList()) {
+      var other = services.get(dependency.getService());
+      if (other == null && !dependency.getOptional()) {
+        problems.add(
+            subject,
+            "it depends on %s, which is neither deployed with it nor runs in this stack"
+                .formatted(dependency.getService()));
+      } else if (other != null
+          && dependency.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_COMPLETED
+          && !Mode.of(other.getSpec()).isJob()
+          && Defaults.restartCondition(other.getSpec().getTaskTemplate().getRestartPolicy())
+              == RestartCondition.RESTART_CONDITION_ANY) {
+        problems.add(
+            subject,
+            "it waits for %s to complete, which is always restarted: make that a job"
+                .formatted(dependency.getService()));
+      }
+    }
+  }
+
+  /// Adds a service to the definition after those that it depends on.
+  ///
+  /// @param path the services that wait for this one
+  private void place(
+      String key, Map<String, StackService> services, Set<String> placed, List<String> path) {
+    var service = services.get(key);
+    if (service == null || !placed.add(key)) {
+      return;
+    }
+    path.add(key);
+    var kept = service.toBuilder().clearDependsOn();
+    for (var dependency : service.getDependsOnList()) {
+      var other = dependency.getService();
+      if (path.contains(other)) {
+        var circle = path.subList(path.indexOf(other), path.size());
+        // Dependencies that the file has dropped are no error.
+        if (circle.stream().noneMatch(definition.getUntouchedList()::contains)) {
+          problems.add(
+              "service " + other,
+              "its dependencies form a circle: %s -> %s"
+                  .formatted(String.join(" -> ", circle), other));
+        }
+      } else if (services.containsKey(other)) {
+        place(other, services, placed, path);
+        kept.addDependsOn(dependency);
+      }
+    }
+    path.removeLast();
+    definition.addServices(kept);
+  }
+}

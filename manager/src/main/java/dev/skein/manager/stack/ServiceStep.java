@@ -1,0 +1,278 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.NetworkCatalog;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Defaults;
+import dev.skein.model.FileReference;
+import dev.skein.model.ImageName;
+import dev.skein.model.Mode;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.DeploymentMark;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// What the latest revision of a stack has to do to one service. The service's [DeploymentMark]
+/// records that it was done, in the same change.
+final class ServiceStep {
+  enum Action {
+    /// The service is as it should be, and healthy.
+    NONE,
+    /// It has the right spec, but is not healthy yet.
+    WATCH,
+    CREATE,
+    UPDATE,
+    /// An update can change neither the mode nor the runtime.
+    RECREATE
+  }
+
+  private final Stack stack;
+  private final StackRevision revision;
+  private final @Nullable Service running;
+  private final ServiceSpec present;
+  private final RegistryAuth auth;
+  private final List<FieldChange> fields = new ArrayList<>();
+  private final Action action;
+  private ServiceSpec spec;
+  private int restarts;
+
+  /// @param replaced whether the deployment has replaced the tasks of the service with this name
+  ServiceStep(
+      ClusterState state,
+      Stack stack,
+      StackService wanted,
+      Predicate<String> replaced,
+      Instant now) {
+    this.stack = stack;
+    this.revision = Stacks.latest(stack);
+    this.spec = Definitions.withExternalFiles(state, wanted.getSpec());
+    this.running = state.serviceByName(spec.getName());
+    this.auth = stack.getRegistryAuthsOrDefault(registry(spec), RegistryAuth.getDefaultInstance());
+    this.present =
+        running == null
+            ? ServiceSpec.getDefaultInstance()
+            : Definitions.withNetworkNames(state, running.getSpec());
+    if (running == null) {
+      action = Action.CREATE;
+      return;
+    }
+    if (Mode.of(present) != Mode.of(spec)
+        || RuntimeKind.of(present.getTaskTemplate()) != RuntimeKind.of(spec.getTaskTemplate())) {
+      fields.addAll(SpecDiff.between(present, spec));
+      action = Action.RECREATE;
+      return;
+    }
+    spec = keeping(present, spec);
+    var health = new ServiceHealth(state, running, now);
+    var follows =
+        wanted.getDependsOnList().stream()
+            .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
+    if (!replacesTasks()
+        && ((follows && !Jobs.isScheduled(running) && !skipsRun()) || hasEnded(health, running))) {
+      var forced = spec.toBuilder();
+      forced.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
+      spec = forced.build();
+    }
+    restarts = replacesTasks() ? 0 : health.restarts();
+    fields.addAll(SpecDiff.between(present, spec));
+    var login = running.getRegistryAuthsMap().get(registry(spec));
+    if (auth.getSerializedSize() > 0 && !auth.equals(login)) {
+      fields.add(
+          SpecDiff.change("RegistryAuth", login == null ? null : "(a login)", "(a new login)"));
+    }
+    action =
+        !fields.isEmpty() || isPaused(running)
+            ? Action.UPDATE
+            : isHealthy(health) ? Action.NONE : Action.WATCH;
+  }
+
+  private static String registry(ServiceSpec spec) {
+    var image = spec.getTaskTemplate().getContainerSpec().getImage();
+    return ImageName.isValid(image) ? ImageName.parse(image).host() : "";
+  }
+
+  /// The wanted spec with the counts that are the cluster's own, and in the present spelling
+  /// wherever that means the same.
+  private static ServiceSpec keeping(ServiceSpec present, ServiceSpec wanted) {
+    var spec = wanted.toBuilder();
+    spec.getTaskTemplateBuilder().setForceUpdate(present.getTaskTemplate().getForceUpdate());
+    if (wanted.hasAutoscale() && Defaults.isReplicated(wanted)) {
+      spec.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(present));
+    }
+    var paths = SpecDiff.between(present, spec.build()).stream().map(FieldChange::getPath).toList();
+    if (paths.stream().noneMatch(path -> path.startsWith("TaskTemplate.ContainerSpec."))) {
+      spec.getTaskTemplateBuilder().setContainerSpec(present.getTaskTemplate().getContainerSpec());
+    }
+    if (paths.stream().noneMatch(path -> path.startsWith("TaskTemplate."))) {
+      spec.setTaskTemplate(present.getTaskTemplate());
+    }
+    if (paths.stream().noneMatch(path -> path.startsWith("EndpointSpec."))) {
+      spec.setEndpointSpec(present.getEndpointSpec());
+    }
+    return spec.build();
+  }
+
+  private static boolean isPaused(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_PAUSED
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+
+  /// Whether tasks have failed and nothing replaces them.
+  private static boolean hasEnded(ServiceHealth health, Service service) {
+    return health.state() == StackServiceState.STACK_SERVICE_STATE_FAILED
+        && (!isPaused(service) || health.hasGivenUp());
+  }
+
+  /// Tasks that run need no monitoring, unless the deployment before has not seen them through.
+  private boolean isHealthy(ServiceHealth health) {
+    var count = stack.getRevisionsCount();
+    var trusted =
+        count < 2
+            || stack.getRevisions(count - 2).getState()
+                == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+    return health.state() == StackServiceState.STACK_SERVICE_STATE_DONE
+        || (trusted && health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING);
+  }
+
+  Action action() {
+    return action;
+  }
+
+  /// Names its networks by their names.
+  ServiceSpec spec() {
+    return spec;
+  }
+
+  @Nullable Service running() {
+    return running;
+  }
+
+  List<FieldChange> fields() {
+    return fields;
+  }
+
+  /// Whether all tasks are new after the step.
+  boolean replacesTasks() {
+    return !skipsRun() && !TaskContent.isSame(tasksOf(present), tasksOf(spec));
+  }
+
+  private static SpecRevision tasksOf(ServiceSpec spec) {
+    return SpecRevision.newBuilder()
+        .setTask(spec.getTaskTemplate())
+        .setEndpoint(spec.getEndpointSpec())
+        .build();
+  }
+
+  /// A job that has completed for the restored revision gets its spec back, and does not run.
+  boolean skipsRun() {
+    return revision.getKeepsJobs() && Mode.of(spec).isJob() && !spec.hasSchedule();
+  }
+
+  /// Takes the step, unless it is [Action#RECREATE].
+  ///
+  /// @param id for a new service
+  /// @return warnings for the user
+  List<String> apply(Scratch scratch, String id) throws Rejection {
+    var stored = scratch.state().serviceByName(spec.getName());
+    if (stored != null) {
+      Resources.requireOwn(Kinds.SERVICE, stored, stack.getSpec().getName());
+    }
+    if (stored != null && action == Action.WATCH) {
+      scratch.update(Kinds.SERVICE, marked(stored.toBuilder()));
+      return List.of();
+    }
+    requireExternals(scratch.state());
+    var admitted =
+        scratch.check(
+            stored == null
+                ? new Mutation.CreateService(
+                    CreateServiceRequest.newBuilder().setSpec(spec).setRegistryAuth(auth).build(),
+                    id,
+                    scratch.now())
+                : new Mutation.UpdateService(
+                    UpdateServiceRequest.newBuilder()
+                        .setRef(stored.getId())
+                        .setSpec(spec)
+                        .setRegistryAuth(auth)
+                        .build(),
+                    scratch.now()));
+    var change = admitted.changes().getFirst();
+    var service =
+        (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
+    var isForced =
+        stored != null
+            && stored.getSpec().getTaskTemplate().getForceUpdate()
+                != spec.getTaskTemplate().getForceUpdate();
+    var beginsRun = stored == null || stored.getSpecVersion() != service.getSpecVersion();
+    if (skipsRun() && beginsRun && !isForced) {
+      service.getJobStatusBuilder().setWaiting(true);
+    }
+    if (revision.getRestores() > 0) {
+      // A rollback does not hold at canaries.
+      service.setPromotedVersion(service.getSpecVersion());
+    }
+    var marked = marked(service);
+    scratch.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
+    return admitted.warnings();
+  }
+
+  private void requireExternals(ClusterState state) throws Rejection {
+    for (var file : FileReference.of(spec.getTaskTemplate())) {
+      if (file.id().isEmpty()) {
+        throw invalid(
+            "the external %s does not exist: create it with \"skein %s create\"",
+            file, Kinds.of(file));
+      }
+    }
+    for (var network : spec.getTaskTemplate().getNetworksList()) {
+      if (NetworkCatalog.matching(state, network.getTarget()).isEmpty()) {
+        throw invalid(
+            "network %s does not exist: if it is external, create it with \"skein network create\"",
+            network.getTarget());
+      }
+    }
+  }
+
+  private Service marked(Service.Builder service) {
+    return service
+        .setDeployment(
+            DeploymentMark.newBuilder()
+                .setStackId(stack.getId())
+                .setRevision(revision.getNumber())
+                .setSpecVersion(service.getSpecVersion())
+                .setReplaced(replacesTasks())
+                .setRestarts(restarts))
+        .build();
+  }
+
+  /// Whether the latest revision has taken its step for this service.
+  static boolean isTaken(Stack stack, Service service) {
+    return service.getDeployment().getStackId().equals(stack.getId())
+        && service.getDeployment().getRevision() == Stacks.latest(stack).getNumber();
+  }
+}

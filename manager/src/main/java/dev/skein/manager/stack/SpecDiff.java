@@ -1,0 +1,204 @@
+package dev.skein.manager.stack;
+
+import com.google.gson.JsonPrimitive;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.MapEntry;
+import com.google.protobuf.Message;
+import dev.skein.model.GoDuration;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Ports;
+import dev.skein.model.ServiceCounts;
+import dev.skein.model.Sha256;
+import dev.skein.model.SpecDefaults;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.ConfigReference;
+import dev.skein.proto.v1.DeviceMapping;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.SecretReference;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Ulimit;
+import java.math.BigDecimal;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Compares two specs field by field. Neither the order of a list whose elements have keys nor a
+/// default that is written out makes a difference. Pure.
+final class SpecDiff {
+  private static final int VALUE_CHARACTERS = 500;
+
+  /// Values that mean the same as an unset field.
+  private static final Map<String, String> DEFAULTS =
+      Map.of(
+          "FileTarget.uid", "0",
+          "FileTarget.gid", "0",
+          "FileTarget.mode", "0444",
+          "Healthcheck.start_period", "0s",
+          "MountSpec.type", "bind",
+          "PortConfig.protocol", "tcp",
+          "PortConfig.publish_mode", "ingress",
+          "RestartPolicy.window", "0s",
+          "TaskSpec.runtime", "container");
+
+  private static final Set<String> UNORDERED =
+      Set.of("capability_add", "capability_drop", "hosts", "aliases", "constraints");
+  private static final List<String> SIZES = List.of("B", "KiB", "MiB", "GiB", "TiB");
+
+  private final Map<String, String> values = new LinkedHashMap<>();
+
+  private SpecDiff() {}
+
+  /// The differences, with paths as in JSON. Where a client had the shipped files is none.
+  static List<FieldChange> between(Message before, Message after) {
+    var was = flattened(before);
+    var is = flattened(after);
+    var paths = new TreeSet<>(was.keySet());
+    paths.addAll(is.keySet());
+    return paths.stream()
+        .filter(path -> !Objects.equals(was.get(path), is.get(path)))
+        .map(path -> change(path, was.get(path), is.get(path)))
+        .toList();
+  }
+
+  static FieldChange change(String path, @Nullable String before, @Nullable String after) {
+    // The id of a new version is chosen only by the real deployment.
+    var isVersion = path.endsWith("].SecretID") || path.endsWith("].ConfigID");
+    var change = FieldChange.newBuilder().setPath(path);
+    if (before != null) {
+      change.setBefore(isVersion ? "(present version)" : shortened(before, VALUE_CHARACTERS));
+    }
+    if (after != null) {
+      change.setAfter(isVersion ? "(deployed version)" : shortened(after, VALUE_CHARACTERS));
+    }
+    return change.build();
+  }
+
+  static String shortened(String text, int characters) {
+    return text.codePointCount(0, text.length()) <= characters
+        ? text
+        : text.substring(0, text.offsetByCodePoints(0, characters)) + "…";
+  }
+
+  /// In the largest unit that leaves no fraction.
+  static String size(long bytes) {
+    var unit = 0;
+    var count = bytes;
+    while (count != 0 && count % 1024 == 0 && unit < SIZES.size() - 1) {
+      count /= 1024;
+      unit++;
+    }
+    return count + SIZES.get(unit);
+  }
+
+  private static Map<String, String> flattened(Message spec) {
+    var diff = new SpecDiff();
+    diff.addFields(
+        "",
+        spec instanceof ServiceSpec service
+            ? SpecDefaults.inserted(ServiceCounts.filled(service)).toBuilder()
+                .clearShippedFrom()
+                .build()
+            : spec);
+    return diff.values;
+  }
+
+  private void addFields(String prefix, Message message) {
+    for (var entry : message.getAllFields().entrySet()) {
+      var field = entry.getKey();
+      var name = field.getJsonName();
+      var path = prefix + Character.toUpperCase(name.charAt(0)) + name.substring(1);
+      if (entry.getValue() instanceof List<?> list) {
+        addList(path, field, list);
+      } else {
+        add(path, field, entry.getValue());
+      }
+    }
+  }
+
+  private void add(String path, FieldDescriptor field, Object value) {
+    if (value instanceof Message inner && !(value instanceof com.google.protobuf.Duration)) {
+      var before = values.size();
+      addFields(path + ".", inner);
+      if (values.size() == before && field.getRealContainingOneof() != null) {
+        values.put(path, "{}");
+      }
+      return;
+    }
+    var text = text(field, value);
+    if (!text.equals(DEFAULTS.get(field.getContainingType().getName() + "." + field.getName()))) {
+      values.put(path, text);
+    }
+  }
+
+  private void addList(String path, FieldDescriptor field, List<?> list) {
+    if (field.getJavaType() != FieldDescriptor.JavaType.MESSAGE && !field.getName().equals("env")) {
+      var words = list.stream().map(each -> new JsonPrimitive(each.toString()).toString());
+      var ordered = UNORDERED.contains(field.getName()) ? words.sorted() : words;
+      values.put(path, ordered.collect(Collectors.joining(", ", "[", "]")));
+      return;
+    }
+    var keys = new HashSet<String>();
+    for (var each : list) {
+      switch (each) {
+        case MapEntry<?, ?> entry ->
+            values.put(path + "[" + entry.getKey() + "]", entry.getValue().toString());
+        case String variable -> {
+          var parts = variable.split("=", 2);
+          values.put(path + "[" + parts[0] + "]", parts.length == 2 ? parts[1] : "(unset)");
+        }
+        default -> {
+          var key = key(each, keys.size());
+          key = keys.add(key) ? key : key + " #" + keys.size();
+          keys.add(key);
+          add(path + "[" + key + "]", field, each);
+        }
+      }
+    }
+  }
+
+  private static String key(Object element, int index) {
+    return switch (element) {
+      case PortConfig port -> Ports.text(Ports.protocol(port), port.getTargetPort());
+      case MountSpec mount -> mount.getTarget();
+      case SecretReference secret -> secret.getFile().getName();
+      case ConfigReference config -> config.getFile().getName();
+      case NetworkAttachmentConfig network -> network.getTarget();
+      case Ulimit limit -> limit.getName();
+      case DeviceMapping device -> device.getPathOnHost();
+      case Platform platform -> platform.getOs() + "/" + platform.getArchitecture();
+      default -> Integer.toString(index);
+    };
+  }
+
+  private static String text(FieldDescriptor field, Object value) {
+    var name = field.getName();
+    return switch (value) {
+      case com.google.protobuf.Duration time ->
+          GoDuration.format(TimeUnit.NANOSECONDS.convert(Times.duration(time)));
+      case EnumValueDescriptor choice -> {
+        var words = choice.getType().getName().split("(?=[A-Z])", -1).length;
+        yield LetterCase.lower(choice.getName().split("_", words + 1)[words]).replace('_', '-');
+      }
+      case ByteString bytes ->
+          "%s, sha256:%s".formatted(size(bytes.size()), Sha256.hex(bytes.toByteArray()));
+      case Long bytes when name.endsWith("_bytes") || name.equals("shm_size") -> size(bytes);
+      case Long cpus when name.equals("nano_cpus") ->
+          BigDecimal.valueOf(cpus, 9).stripTrailingZeros().toPlainString() + " CPUs";
+      case Integer mode when name.equals("mode") -> "0" + Integer.toOctalString(mode);
+      default -> value.toString();
+    };
+  }
+}

@@ -1,0 +1,295 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.manager.rpc.Rejection.invalid;
+
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ImageName;
+import dev.skein.model.LetterCase;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import dev.skein.state.Limits;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/// Decides one request for a stack. It may be asked again on a newer state, and then leaves out the
+/// changes that this state has already. Owned by one thread at a time.
+public final class StackAdmission {
+  private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}");
+  private static final int DEFINITION_BYTES = 500 << 10;
+  private static final int AUTHS_BYTES = 64 << 10;
+  private static final Duration TIMEOUT_MAX = Duration.ofDays(1);
+  private static final int CHANGES_NAMED = 8;
+
+  private final UnaryOperator<String> ids;
+  private final String user;
+  private final Instant now;
+
+  /// @param user who asks
+  public StackAdmission(IdSource source, String user, Instant now) {
+    var given = new HashMap<String, String>();
+    this.ids = key -> given.computeIfAbsent(key, _ -> source.next());
+    this.user = user;
+    this.now = now;
+  }
+
+  /// An accepted request.
+  ///
+  /// @param changes to commit in this order; empty if there is nothing to do. They may need several
+  ///     change sets, and a deployment begins only with the last change.
+  public record Decision(DeployStackResponse answer, List<Change> changes) {
+    /// The first changes, as many as fit into a change set.
+    public List<Change> nextSet() {
+      var count = 0;
+      var bytes = 0;
+      for (var change : changes) {
+        bytes += change.getSerializedSize() + Long.BYTES;
+        if (count > 0
+            && (bytes > Limits.BYTES_PER_SET - 1_024 || count == Limits.CHANGES_PER_SET)) {
+          break;
+        }
+        count++;
+      }
+      return changes.subList(0, count);
+    }
+  }
+
+  public Decision deploy(ClusterState state, DeployStackRequest request) throws Rejection {
+    var name = request.getName();
+    var stack = withAuths(storedOrNew(state, name), request);
+    var problems = new Problems();
+    var timeout =
+        request.hasTimeout() ? Times.duration(request.getTimeout()) : StackHistories.TIMEOUT;
+    if (!timeout.isPositive() || timeout.compareTo(TIMEOUT_MAX) > 0) {
+      problems.add("stack " + name, "the timeout must be more than 0 and at most 24h");
+    }
+    if (request.getContent().getServicesCount() == 0) {
+      problems.add("stack " + name, "it has no service: add one, or remove the stack");
+    }
+    var draft = new Draft(state, stack, request, ids, problems, now);
+    var definition = draft.definition().setId(ids.apply("definition")).build();
+    // The definition comes first, because it keeps its versions from being collected.
+    var changes = new ArrayList<>(stored(state, definition, name, problems));
+    changes.addAll(draft.versions());
+    var revision =
+        StackRevision.newBuilder()
+            .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
+            .setDefinitionId(definition.getId())
+            .setUser(user)
+            .setTimeout(Times.proto(timeout))
+            .setRollbackOnFailure(request.getRollbackOnFailure())
+            .setPrune(request.getPrune())
+            .addAllRemovals(draft.removals());
+    var rehearsal = rehearse(state, changes, StackHistories.begun(stack, revision, now), problems);
+    if (isCurrent(state, stack, definition, revision, rehearsal)) {
+      return unchanged(stack, rehearsal);
+    }
+    var running = Definitions.ofRunning(state, name).setId(ids.apply("running")).build();
+    if (stack.getRevisionsCount() == 0
+        && running.getServicesCount() > 0
+        && !rehearsal.isNeedless()) {
+      changes.addAll(0, stored(state, running, name, problems));
+      problems.throwAny();
+      var found =
+          StackRevision.newBuilder()
+              .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
+              .setDefinitionId(running.getId())
+              .setMessage("the stack as another client had deployed it");
+      stack = StackHistories.begun(stack, found, now);
+    }
+    revision.setMessage(summary(rehearsal.answer().getChangesList()));
+    return decided(state, StackHistories.begun(stack, revision, now), rehearsal, changes);
+  }
+
+  public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
+    var stack = StackViews.stack(state, request.getName());
+    var target =
+        request.getRevision() == 0
+            ? StackHistories.earlierGood(stack)
+            : StackViews.revision(stack, request.getRevision());
+    if (target == null) {
+      throw Rejection.precondition(
+          "stack %s has no earlier successful revision to roll back to", request.getName());
+    }
+    var revision = StackHistories.restoring(state, stack, target).setUser(user);
+    var next = StackHistories.begun(stack, revision, now);
+    var rehearsal = rehearse(state, List.of(), next, new Problems());
+    return isCurrent(state, stack, Stacks.definition(state, target), revision, rehearsal)
+        ? unchanged(stack, rehearsal)
+        : decided(state, next, rehearsal, List.of());
+  }
+
+  /// Removes the stack with all that belongs to it, unless something outside uses that.
+  public Decision remove(ClusterState state, String name) throws Rejection {
+    var scratch = new Scratch(state, now);
+    var stack = state.byName(Kinds.STACK, name);
+    if (stack != null && stack.getSpec().getName().equals(name)) {
+      scratch.apply(StackHistories.removal(stack));
+    }
+    for (var service : Stacks.members(state, Kinds.SERVICE, name).keySet()) {
+      Resources.removeService(scratch, name, service);
+    }
+    var warnings = Resources.prune(scratch, name, StackDefinition.getDefaultInstance());
+    if (name.isEmpty() || (scratch.changes().isEmpty() && warnings.isEmpty())) {
+      throw Rejection.notFound("stack %s not found", name);
+    }
+    var answer =
+        DeployStackResponse.newBuilder()
+            .addAllChanges(Rehearsal.removals(state, scratch.state(), name))
+            .addAllWarnings(warnings);
+    return new Decision(answer.build(), scratch.changes());
+  }
+
+  private Stack storedOrNew(ClusterState state, String name) throws Rejection {
+    if (!NAME.matcher(name).matches()) {
+      throw invalid(
+          "invalid stack name '%s': use 1 to 63 of a-z, A-Z, 0-9, '-', '_' and '.', beginning with"
+              + " a letter or digit",
+          SpecDiff.shortened(name, 100));
+    }
+    var stored = state.byName(Kinds.STACK, name);
+    if (stored != null && !stored.getSpec().getName().equals(name)) {
+      throw Rejection.alreadyExists(
+          "the stack %s exists, and names that differ only in case conflict",
+          stored.getSpec().getName());
+    }
+    if (stored != null) {
+      return stored;
+    }
+    var stack = Stack.newBuilder().setId(ids.apply("stack"));
+    stack.getSpecBuilder().setName(name);
+    Admission.requireKnown(state, Kinds.STACK.wrap(stack.build()));
+    if (state.objects(Kinds.STACK).size() >= Kinds.STACK.limit()) {
+      throw Rejection.exhausted(
+          "the cluster has its limit of %d stacks: remove some first", Kinds.STACK.limit());
+    }
+    return stack.build();
+  }
+
+  /// Earlier logins stay, for the images that a rollback brings back.
+  private static Stack withAuths(Stack stack, DeployStackRequest request) throws Rejection {
+    var changed = stack.toBuilder();
+    request
+        .getRegistryAuthsMap()
+        .forEach((host, auth) -> changed.putRegistryAuths(ImageName.hostOf(host), auth));
+    if (changed.clone().clearRevisions().build().getSerializedSize() > AUTHS_BYTES) {
+      throw invalid("the stack's logins for registries are longer than %d bytes", AUTHS_BYTES);
+    }
+    return changed.build();
+  }
+
+  private static List<Change> stored(
+      ClusterState state, StackDefinition definition, String name, Problems problems) {
+    if (definition.getSerializedSize() > DEFINITION_BYTES) {
+      problems.add(
+          "stack " + name,
+          "its specs of %d bytes exceed the limit of %d: split it"
+              .formatted(definition.getSerializedSize(), DEFINITION_BYTES));
+    }
+    var present = state.objects(Kinds.STACK_DEFINITION).get(definition.getId());
+    if (present == null) {
+      return List.of(ChangeSets.create(Kinds.STACK_DEFINITION, definition));
+    }
+    var stamped =
+        definition.toBuilder()
+            .setVersion(present.getVersion())
+            .setCreatedAt(present.getCreatedAt())
+            .setUpdatedAt(present.getUpdatedAt())
+            .build();
+    return stamped.equals(present)
+        ? List.of()
+        : List.of(ChangeSets.update(Kinds.STACK_DEFINITION, stamped));
+  }
+
+  private Rehearsal rehearse(
+      ClusterState state, List<Change> staged, Stack stack, Problems problems) throws Rejection {
+    var scratch = new Scratch(state, now);
+    scratch.apply(staged);
+    var rehearsal = new Rehearsal(scratch, stack, ids, problems);
+    problems.throwAny();
+    return rehearsal;
+  }
+
+  /// Whether the request needs no revision: all is as it asks, or it repeats the running
+  /// deployment.
+  private static boolean isCurrent(
+      ClusterState state,
+      Stack stack,
+      StackDefinition definition,
+      StackRevision.Builder asked,
+      Rehearsal rehearsal) {
+    var stored = state.objects(Kinds.STACK).get(stack.getId());
+    if (stored == null) {
+      return false;
+    }
+    var latest = Stacks.latest(stored);
+    var present = Stacks.definition(state, latest);
+    var isRepeated =
+        Stacks.isDeploying(stored)
+            && stored.equals(stack)
+            && asked.getTimeout().equals(latest.getTimeout())
+            && asked.getRollbackOnFailure() == latest.getRollbackOnFailure()
+            && asked.getPrune() == latest.getPrune()
+            && asked.getRestores() == latest.getRestores()
+            && definition.getUntouchedList().equals(present.getUntouchedList())
+            && definition.getSecretsList().equals(present.getSecretsList())
+            && definition.getConfigsList().equals(present.getConfigsList());
+    var isDone =
+        rehearsal.isNeedless() && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+    return (isRepeated || isDone) && Definitions.isSame(definition, present);
+  }
+
+  private static Decision unchanged(Stack stack, Rehearsal rehearsal) {
+    return new Decision(
+        rehearsal.answer().setRevision(Stacks.latest(stack).getNumber()).build(), List.of());
+  }
+
+  private static Decision decided(
+      ClusterState state, Stack stack, Rehearsal rehearsal, List<Change> before) {
+    var changes = new ArrayList<>(before);
+    changes.add(
+        state.objects(Kinds.STACK).containsKey(stack.getId())
+            ? ChangeSets.update(Kinds.STACK, stack)
+            : ChangeSets.create(Kinds.STACK, stack));
+    return new Decision(
+        rehearsal.answer().setRevision(Stacks.latest(stack).getNumber()).build(), changes);
+  }
+
+  /// For example `update service shop_web, create secret shop_key`.
+  private static String summary(List<StackChange> changes) {
+    var named =
+        changes.stream()
+            .sorted(Comparator.comparing(each -> each.getKindValue() != Kinds.SERVICE.number()))
+            .limit(CHANGES_NAMED)
+            .map(
+                each ->
+                    "%s %s %s"
+                        .formatted(
+                            LetterCase.lower(each.getAction().name().replace("STACK_ACTION_", "")),
+                            Kinds.of(each.getKindValue()),
+                            each.getName()))
+            .collect(Collectors.joining(", "));
+    var more = changes.size() - CHANGES_NAMED;
+    return changes.isEmpty() ? "no change" : named + (more > 0 ? " and " + more + " more" : "");
+  }
+}

@@ -1,0 +1,295 @@
+package dev.skein.manager.stack;
+
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
+import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
+
+import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.plan.Dirty;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.Wait;
+import dev.skein.manager.plan.Wake;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Ports;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Carries out the deployments of stacks, one step a round: networks, secrets and configs, then
+/// each service once its dependencies hold, then the removals. Between deployments it only forgets
+/// the stacks of which nothing is left.
+///
+/// Each step also writes the stack, so that it fails if a user has just changed or removed that.
+/// The planner must run first in a round, for a step to stay within one change set.
+public final class StackPlanner implements Planner {
+  /// How long a definition may wait for its revision, which a request commits last.
+  static final Duration UPLOAD_TIME = Duration.ofMinutes(1);
+
+  /// A step ends when its changes have this size.
+  private static final int STEP_BYTES = 128 << 10;
+
+  private final IdSource ids;
+
+  public StackPlanner(IdSource ids) {
+    this.ids = ids;
+  }
+
+  @Override
+  public Plan plan(ClusterState state, Dirty dirty, Instant now) {
+    var changes = new ArrayList<Change>();
+    var wakes = new ArrayList<Wake>();
+    var scratch = new Scratch(state, now);
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      if (!Stacks.isDeploying(stack) || !concerns(dirty, state, stack)) {
+        continue;
+      }
+      var step = new Step(scratch, stack);
+      var after = step.take();
+      if (!scratch.changes().isEmpty() || !after.equals(stack)) {
+        changes.add(ChangeSets.update(Kinds.STACK, after));
+        changes.addAll(scratch.changes());
+        // The stack's change causes the next round, in which the other stacks have their turn.
+        break;
+      }
+      wakes.add(new Wake(new DirtyKey.OfStacks(), step.changesAt));
+    }
+    if (changes.isEmpty()) {
+      tidy(state, dirty, now, changes, wakes);
+    }
+    return new Plan(changes, wakes);
+  }
+
+  private static boolean concerns(Dirty dirty, ClusterState state, Stack stack) {
+    return dirty.stacks()
+        || !dirty.nodes().isEmpty()
+        || !dirty.services().isEmpty()
+        || dirty.slots().stream()
+            .map(slot -> state.service(slot.serviceId()))
+            .filter(Objects::nonNull)
+            .anyMatch(each -> Stacks.owner(Kinds.SERVICE, each).equals(stack.getSpec().getName()));
+  }
+
+  /// Removes the stacks that have lost their last object, and the definitions of no revision.
+  private static void tidy(
+      ClusterState state, Dirty dirty, Instant now, List<Change> changes, List<Wake> wakes) {
+    if (!dirty.stacks() || state.objects(Kinds.STACK_DEFINITION).size() == 0) {
+      return;
+    }
+    var needed = new HashSet<String>();
+    var alive = new HashSet<String>();
+    Stacks.KINDS.forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      stack.getRevisionsList().forEach(revision -> needed.add(revision.getDefinitionId()));
+      if (!Stacks.isDeploying(stack) && !alive.contains(stack.getSpec().getName())) {
+        changes.add(ChangeSets.remove(Kinds.STACK, stack.getId(), stack.getVersion()));
+      }
+    }
+    for (var definition : state.objects(Kinds.STACK_DEFINITION).values()) {
+      if (!needed.contains(definition.getId())) {
+        var end = new Wait(Times.instant(definition.getCreatedAt()), UPLOAD_TIME).end(now);
+        if (end.isAfter(now)) {
+          wakes.add(new Wake(new DirtyKey.OfStacks(), end));
+        } else {
+          changes.add(ChangeSets.remove(Kinds.STACK_DEFINITION, definition.getId()));
+        }
+      }
+    }
+  }
+
+  /// The next step of one deployment. It changes no object twice.
+  private final class Step {
+    private final Scratch scratch;
+    private final Stack stack;
+    private final String name;
+    private final StackRevision revision;
+    private final StackDefinition definition;
+    private final ClusterState state;
+    private final Instant now;
+    private String subject = "";
+    private Instant changesAt;
+
+    Step(Scratch scratch, Stack stack) {
+      this.scratch = scratch;
+      this.stack = stack;
+      this.state = scratch.state();
+      this.now = scratch.now();
+      this.name = stack.getSpec().getName();
+      this.revision = Stacks.latest(stack);
+      this.definition = Stacks.definition(state, revision);
+      this.changesAt = new Wait(Times.instant(revision.getCreatedAt()), timeout()).end(now);
+    }
+
+    private Duration timeout() {
+      return Times.duration(revision.getTimeout());
+    }
+
+    /// @return the stack after the step
+    Stack take() {
+      var deployment = new Deployment(state, stack, now);
+      Deployment.Failure failure;
+      try {
+        if (definition.getId().isEmpty()) {
+          throw Rejection.invalid("the revision was not stored in time: deploy it again");
+        }
+        if (!revision.getPrepared()) {
+          prepare();
+          return isIdle()
+              ? StackHistories.withLatest(stack, revision.toBuilder().setPrepared(true))
+              : stack;
+        }
+        if (deployment.allAre(STACK_SERVICE_STATE_DONE)) {
+          prune();
+          return isIdle() ? StackHistories.deployed(stack, deployment.statuses()) : stack;
+        }
+        failure = deployment.failure();
+        if (failure == null && !changesAt.isAfter(now)) {
+          failure = deployment.overdue(timeout());
+        }
+        if (failure == null) {
+          advance(deployment);
+          changesAt = Objects.requireNonNull(Times.earlier(changesAt, deployment.changesAt()));
+          return stack;
+        }
+      } catch (Rejection refused) {
+        failure = new Deployment.Failure(subject + refused.getMessage(), "");
+      }
+      return StackHistories.failed(state, stack, failure, deployment.statuses(), now);
+    }
+
+    private boolean isIdle() {
+      return scratch.changes().isEmpty();
+    }
+
+    private void prepare() throws Rejection {
+      for (var network : definition.getNetworksList()) {
+        subject = "network " + network.getName() + ": ";
+        Resources.createNetwork(scratch, name, network, ids.next());
+      }
+      subject = "";
+      // Large versions travel in change sets of their own, so the others' turn comes first.
+      if (!Resources.rotateOthers(scratch, name, definition).isEmpty()) {
+        return;
+      }
+      for (var kind : Resources.FILES) {
+        for (var file : Resources.files(definition, kind)) {
+          subject = kind + " " + file.getSpec().getName() + ": ";
+          Resources.promote(scratch, name, kind, file);
+        }
+      }
+    }
+
+    private void advance(Deployment deployment) throws Rejection {
+      var blocked = new ArrayList<ServiceStep>();
+      for (var step : deployment.due()) {
+        if (scratch.bytes() > STEP_BYTES) {
+          return;
+        }
+        subject = step.spec().getName() + ": ";
+        if (step.action() == ServiceStep.Action.RECREATE) {
+          Resources.removeService(scratch, name, step.spec().getName());
+        } else if (portHolder(step) != null) {
+          blocked.add(step);
+        } else {
+          step.apply(scratch, ids.next());
+        }
+      }
+      var nothingStarts =
+          deployment.allAre(
+              STACK_SERVICE_STATE_WAITING,
+              StackServiceState.STACK_SERVICE_STATE_VERIFYING,
+              STACK_SERVICE_STATE_DONE,
+              STACK_SERVICE_STATE_FAILED);
+      for (var step : blocked) {
+        var holder = portHolder(step);
+        if (holder != null && isIdle() && (nothingStarts || isRemoval(holder))) {
+          takePorts(holder, step);
+        }
+      }
+    }
+
+    private boolean isRemoval(Service service) {
+      return revision.getRemovalsList().contains(service.getSpec().getName());
+    }
+
+    /// Another service of the stack that has yet to give up a port that the step needs.
+    private @Nullable Service portHolder(ServiceStep step) {
+      if (step.spec().getEndpointSpec().getPortsCount() == 0) {
+        return null;
+      }
+      for (var other : Stacks.members(scratch.state(), Kinds.SERVICE, name).values()) {
+        if (!other.getSpec().getName().equals(step.spec().getName())
+            && Stream.concat(
+                    other.getSpec().getEndpointSpec().getPortsList().stream(),
+                    other.getEndpoint().getPortsList().stream())
+                .anyMatch(port -> needs(step, port, other))) {
+          return other;
+        }
+      }
+      return null;
+    }
+
+    /// Services may share a host port, but the tasks of one that is to go would stay in the way.
+    private boolean needs(ServiceStep step, PortConfig taken, Service holder) {
+      return step.spec().getEndpointSpec().getPortsList().stream()
+          .filter(port -> port.getPublishedPort() != 0)
+          .filter(port -> port.getPublishedPort() == taken.getPublishedPort())
+          .filter(port -> Ports.protocol(port) == Ports.protocol(taken))
+          .anyMatch(
+              port ->
+                  !Endpoints.isHostMode(port)
+                      || !Endpoints.isHostMode(taken)
+                      || (isRemoval(holder) && step.action() != ServiceStep.Action.WATCH));
+    }
+
+    /// The holder would give the ports up only after the step, which waits for them.
+    private void takePorts(Service holder, ServiceStep step) throws Rejection {
+      subject = holder.getSpec().getName() + ": ";
+      if (isRemoval(holder)) {
+        Resources.removeService(scratch, name, holder.getSpec().getName());
+        return;
+      }
+      var spec = holder.getSpec().toBuilder();
+      var ports = holder.getSpec().getEndpointSpec().getPortsList();
+      spec.getEndpointSpecBuilder()
+          .clearPorts()
+          .addAllPorts(ports.stream().filter(port -> !needs(step, port, holder)).toList());
+      if (spec.getEndpointSpec().getPortsCount() < ports.size()) {
+        var update = UpdateServiceRequest.newBuilder().setRef(holder.getId()).setSpec(spec);
+        scratch.admit(new Mutation.UpdateService(update.build(), now));
+      }
+    }
+
+    private void prune() throws Rejection {
+      for (var service : revision.getRemovalsList()) {
+        if (scratch.bytes() <= STEP_BYTES) {
+          Resources.removeService(scratch, name, service);
+        }
+      }
+      if (revision.getPrune() && isIdle()) {
+        Resources.prune(scratch, name, definition);
+      }
+    }
+  }
+}

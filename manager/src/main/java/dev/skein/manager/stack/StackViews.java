@@ -1,0 +1,100 @@
+package dev.skein.manager.stack;
+
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackHistory;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackRequest;
+import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.StackStatus;
+import dev.skein.proto.v1.StackSummary;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/// Answers questions about stacks, including those that only Docker's client has deployed. Pure.
+public final class StackViews {
+  private StackViews() {}
+
+  public static StackList list(ClusterState state) {
+    var stacks = new TreeMap<String, StackSummary.Builder>();
+    Function<String, StackSummary.Builder> named = name -> StackSummary.newBuilder().setName(name);
+    Stacks.counts(state, Kinds.SERVICE)
+        .forEach((name, count) -> stacks.computeIfAbsent(name, named).setServices(count));
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      var latest = Stacks.latest(stack);
+      stacks
+          .computeIfAbsent(stack.getSpec().getName(), named)
+          .setRevision(latest.getNumber())
+          .setState(latest.getState())
+          .setUpdatedAt(stack.getUpdatedAt());
+    }
+    var list = StackList.newBuilder();
+    stacks.values().forEach(list::addStacks);
+    return list.build();
+  }
+
+  public static StackStatus status(ClusterState state, StackRequest request, Instant now)
+      throws Rejection {
+    var stack = stack(state, request.getName());
+    var revision =
+        request.getRevision() == 0 ? Stacks.latest(stack) : revision(stack, request.getRevision());
+    var status =
+        StackStatus.newBuilder()
+            .setName(request.getName())
+            .setRevision(revision.getNumber())
+            .setState(revision.getState())
+            .addAllServices(revision.getServicesList())
+            .setFailedTaskId(revision.getFailedTaskId())
+            .setRollbackRevision(revision.getRollbackRevision());
+    switch (revision.getState()) {
+      case DEPLOYMENT_STATE_DEPLOYING ->
+          status.addAllServices(new Deployment(state, stack, now).statuses());
+      case DEPLOYMENT_STATE_FAILED -> status.setMessage(revision.getMessage());
+      case DEPLOYMENT_STATE_SUPERSEDED ->
+          status.setMessage("revision %d has taken over".formatted(revision.getNumber() + 1));
+      case DEPLOYMENT_STATE_DEPLOYED, DEPLOYMENT_STATE_UNSPECIFIED, UNRECOGNIZED -> {}
+    }
+    return status.build();
+  }
+
+  public static StackHistory history(ClusterState state, String name) throws Rejection {
+    var history = StackHistory.newBuilder();
+    for (var revision : stack(state, name).getRevisionsList()) {
+      history
+          .addRevisionsBuilder()
+          .setRevision(revision.getNumber())
+          .setCreatedAt(revision.getCreatedAt())
+          .setState(revision.getState())
+          .setMessage(revision.getMessage())
+          .setUser(revision.getUser())
+          .setRestores(revision.getRestores());
+    }
+    return history.build();
+  }
+
+  static Stack stack(ClusterState state, String name) throws Rejection {
+    var stack = state.byName(Kinds.STACK, name);
+    if (stack != null && stack.getSpec().getName().equals(name)) {
+      return stack;
+    }
+    throw Stacks.counts(state, Kinds.SERVICE).containsKey(name)
+        ? Rejection.precondition(
+            "stack %s has no revisions: only \"skein stack deploy\" records them", name)
+        : Rejection.notFound("stack %s not found", name);
+  }
+
+  static StackRevision revision(Stack stack, long number) throws Rejection {
+    for (var revision : stack.getRevisionsList()) {
+      if (revision.getNumber() == number) {
+        return revision;
+      }
+    }
+    throw Rejection.notFound(
+        "stack %s has no revision %s: see \"skein stack history\"",
+        stack.getSpec().getName(), Long.toUnsignedString(number));
+  }
+}

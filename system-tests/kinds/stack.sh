@@ -1,0 +1,8 @@
+# shellcheck shell=sh
+# Part of record-release: deploys a stack of the snapshot in two revisions, if the release has stacks.
+for seconds in 100 200; do
+  skein stack deploy -c - kiosk <<END
+services:
+  idle: {image: skein/process, command: [sleep, "$seconds"], deploy: {replicas: 0}}
+END
+done

@@ -110,6 +110,12 @@ public final class NftRule {
     return destination(addresses.iterator().next()).lookUp(addresses(addresses), Column.NONE);
   }
 
+  /// The same in a table of the family `ip`, which `nft` can't list if a rule tests the family
+  public NftRule toAnyInIpTable(Collection<InetAddress> addresses) {
+    return then(payload(NETWORK_HEADER, IPV4_DESTINATION, 4))
+        .lookUp(addresses(addresses), Column.NONE);
+  }
+
   /// `meta nfproto ipv4 fib daddr type local`
   public NftRule toThisHost() {
     return only(NFPROTO_IPV4).then(NftExpressions.destinationType()).is(word(RTN_LOCAL));

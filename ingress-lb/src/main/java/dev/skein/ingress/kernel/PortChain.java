@@ -111,7 +111,7 @@ record PortChain(
   }
 
   private NftRule rule() {
-    var here = addresses.isEmpty() ? NftRule.ANY : NftRule.ANY.toAny(addresses);
+    var here = addresses.isEmpty() ? NftRule.ANY : NftRule.ANY.toAnyInIpTable(addresses);
     var rule = here.protocol(NftRule.number(port.protocol())).markConnection(Ruleset.ENTERED);
     return sticky ? rule.dnatByClient(targets) : rule.dnatInTurn(targets);
   }

@@ -117,6 +117,7 @@ class KernelMeshTest {
         .allMatch(line -> line.matches(".* (127.0.0.1|\\[::1]):8080 .*"));
 
     assertThat(node.mesh.apply(at(open, "10.9.0.11", "10.9.0.21")).complete()).isTrue();
+    assertThat(node.run("nft", "list table ip skein_mesh")).contains("10.9.0.11, 10.9.0.21");
     assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + Site.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
     assertThatThrownBy(() -> ask(node.host, "127.0.0.1")).hasMessageContaining("refused");

@@ -126,11 +126,11 @@ public record Requirements(
     if (sctp && Networks.lack(node.getDescription(), Ports.SCTP_CAPABILITY) != null) {
       return Refusal.SCTP;
     }
-    if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
-      return Refusal.PRIVILEGED;
-    }
     if (!constraintsHold(node)) {
       return Refusal.CONSTRAINTS;
+    }
+    if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
+      return Refusal.PRIVILEGED;
     }
     return platformFits(node) ? null : Refusal.PLATFORM;
   }

@@ -1,11 +1,12 @@
 package dev.skein.manager.admission;
 
 import dev.skein.model.Mounts;
-import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.ServiceSpec;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /// Lets two clients deploy one file in turn. For a relative path, Docker's client binds a path of
 /// the nodes and Skein's ships the content. The running service may have data in either place, so
@@ -28,8 +29,13 @@ final class ShippedMounts {
     for (var i = 0; i < container.getMountsCount(); i++) {
       var mount = container.getMounts(i);
       var target = mount.getTarget();
-      var origin = given.getShippedFromMap().get(target);
-      if (origin == null) {
+      var origin =
+          given.getShippedFromMap().entrySet().stream()
+              .filter(each -> isSamePath(each.getKey(), target))
+              .map(Map.Entry::getValue)
+              .findFirst()
+              .orElse("");
+      if (origin.isEmpty()) {
         continue;
       }
       var old = mountAt(running, target);
@@ -44,8 +50,9 @@ final class ShippedMounts {
             "%s keeps the content that was shipped from %s, and is no bind of the nodes. \"skein stack deploy\" ships changes"
                 .formatted(target, origin));
       }
-      if (isShipped(container.getMounts(i))) {
-        kept.putShippedFrom(target, origin);
+      var result = container.getMounts(i);
+      if (isShipped(result) && (!fromDocker || result.getSource().equals(old.getSource()))) {
+        kept.putShippedFrom(result.getTarget(), origin);
       }
     }
     return kept.build();
@@ -53,18 +60,23 @@ final class ShippedMounts {
 
   private static MountSpec mountAt(ServiceSpec spec, String target) {
     return spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
-        .filter(mount -> mount.getTarget().equals(target))
+        .filter(mount -> isSamePath(mount.getTarget(), target))
         .findFirst()
         .orElse(MountSpec.getDefaultInstance());
   }
 
+  /// An empty directory is shipped as a volume without a seed.
   private static boolean isShipped(MountSpec mount) {
-    return !TaskImages.of(mount).isEmpty();
+    return mount.getType() == MountType.MOUNT_TYPE_IMAGE
+        || mount.getType() == MountType.MOUNT_TYPE_VOLUME;
   }
 
   private static boolean isBind(MountSpec mount, String source) {
-    return Mounts.type(mount) == MountType.MOUNT_TYPE_BIND
-        && !source.isEmpty()
-        && mount.getSource().equals(source);
+    return Mounts.type(mount) == MountType.MOUNT_TYPE_BIND && isSamePath(mount.getSource(), source);
+  }
+
+  /// Apart from slashes at the end, which only one of the clients keeps.
+  private static boolean isSamePath(String one, String other) {
+    return Arrays.equals(one.split("/", 0), other.split("/", 0));
   }
 }

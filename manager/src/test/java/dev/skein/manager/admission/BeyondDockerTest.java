@@ -133,6 +133,14 @@ class BeyondDockerTest {
     assertThat(ShippedMounts.kept(shipped, BeyondDocker.kept(shipped, bound), true, warnings))
         .isEqualTo(shipped);
     assertThat(warnings).hasSize(2).first().asString().contains("--mount-rm /data web");
+
+    var unseeded = mounting(volume, "shipped_from {key: '/data' value: '/app/data/'}");
+    assertThat(ShippedMounts.kept(bound, unseeded, false, warnings)).isEqualTo(bound);
+    assertThat(ShippedMounts.kept(unseeded, BeyondDocker.kept(unseeded, bound), true, warnings))
+        .isEqualTo(unseeded);
+    var named = mounting("type: MOUNT_TYPE_VOLUME source: 'other'", "");
+    assertThat(ShippedMounts.kept(shipped, BeyondDocker.kept(shipped, named), true, warnings))
+        .isEqualTo(named);
   }
 
   @Test

@@ -9,6 +9,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
@@ -316,6 +317,34 @@ class NetworkTest {
     world.node("n2", node -> able(able(node, Networks.OVERLAY_CAPABILITY), Ports.SCTP_CAPABILITY));
     world.work();
     assertThat(world.running("signal")).extracting(Task::getNodeId).containsExactly("n2", "n2");
+  }
+
+  @Test
+  void aPrivilegedTaskWaitsForANodeThatAllowsIt() throws Rejection {
+    world.node("n2", node -> able(node, "container"));
+    var spec = replicated("agent", 1);
+    spec.getTaskTemplateBuilder()
+        .setRuntime("container")
+        .getContainerSpecBuilder()
+        .setImage("agent")
+        .setHostPid(true);
+    service(spec);
+    assertThat(world.state().tasksOfService("agent"))
+        .anyMatch(task -> task.getStatus().getErr().contains("allow-privileged is off on 1 node"));
+    world.node("n3", node -> able(able(node, "container"), "container: privileged"));
+    world.work();
+    assertThat(world.running("agent")).extracting(Task::getNodeId).containsExactly("n3");
+  }
+
+  @Test
+  void aServicesAliasesAreNamesInAllItsNetworks() throws Rejection {
+    var networks = List.of(network(spec("front")), network(spec("back")));
+    service(replicated("db", 0).addAliases("postgres"), "front", "back");
+    for (var network : networks) {
+      assertThat(
+              NetworkMembers.detail(world.state(), network.getId()).getServices(0).getNamesList())
+          .containsExactly("db", "postgres");
+    }
   }
 
   @Test

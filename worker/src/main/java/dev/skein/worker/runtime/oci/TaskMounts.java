@@ -37,12 +37,13 @@ public final class TaskMounts {
   private final VolumeStore store;
   private final List<Path> layers;
   private final ContainerSpec container;
-  private final Path scratch;
 
   /// What volumes and image mounts show.
   private final Map<MountSpec, FileSystemSource> volumes = new HashMap<>();
 
-  private final Map<Volume, MountedImage> seeds = new HashMap<>();
+  private final List<Seeded> seeded = new ArrayList<>();
+
+  private record Seeded(Volume volume, Seed seed, boolean readOnly) {}
 
   /// Makes and fills the task's volumes. The task keeps them until the store releases it.
   ///
@@ -53,7 +54,6 @@ public final class TaskMounts {
     this.container = container;
     store = copyUp.store();
     layers = copyUp.layers();
-    scratch = copyUp.scratch();
     for (var mount : container.getMountsList()) {
       var image = images.get(mount);
       if (mount.getType() != MountType.MOUNT_TYPE_VOLUME) {
@@ -71,7 +71,8 @@ public final class TaskMounts {
               .putAllDriverOpts(options.getDriverConfig().getOptionsMap());
       var volume = copyUp.store().acquire(request.build(), taskId, mount.getTarget());
       if (image != null) {
-        seeds.put(volume, image);
+        var seed = new Seed(image.id(), image.layers(), copyUp.scratch());
+        seeded.add(new Seeded(volume, seed, mount.getReadOnly()));
       } else if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
         copyUp.fill(volume, mount.getTarget());
       }
@@ -84,9 +85,9 @@ public final class TaskMounts {
   /// @return a warning for each volume that keeps its files
   public List<String> seed(int uid, int gid) throws IOException {
     var warnings = new ArrayList<String>();
-    for (var entry : seeds.entrySet()) {
-      var seed = new Seed(entry.getValue().id(), entry.getValue().layers(), scratch);
-      seed.plant(store, entry.getKey(), uid, gid).ifPresent(warnings::add);
+    for (var each : seeded) {
+      // A reader leaves the files to the service that writes them.
+      each.seed.plant(store, each.volume, each.readOnly ? 0 : uid, gid).ifPresent(warnings::add);
     }
     return warnings;
   }

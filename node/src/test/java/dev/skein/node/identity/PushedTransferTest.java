@@ -79,7 +79,8 @@ class PushedTransferTest {
     var holder = lab.worker("holder");
     var node = lab.worker("node");
     var blob = lab.push("web:1", content, holder);
-    assertThat(node.transfers().locate(WEB)).isEqualTo(Location.getDefaultInstance());
+    assertThat(node.transfers().locate(WEB))
+        .isEqualTo(Location.newBuilder().setWithheld(true).build());
 
     lab.run("web:1", node);
     assertThat(read(source(node), blob)).isEqualTo(content);

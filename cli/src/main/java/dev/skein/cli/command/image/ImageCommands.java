@@ -255,7 +255,9 @@ public final class ImageCommands {
       Map<String, List<String>> filters = Filters.of(arguments);
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
       String route = cluster ? "/skein/v1/images/prune" : "/images/prune";
-      JsonElement removed = client.post(Query.of(route).filters(filters).toString(), null);
+      EngineClient.Change<JsonElement> request =
+          () -> client.post(Query.of(route).filters(filters).toString(), null);
+      JsonElement removed = cluster ? ClusterImageListing.ofNewDaemon(request) : request.attempt();
       printSteps(context, Json.array(removed, "ImagesDeleted"));
       context.println(
           "Total reclaimed space: " + Human.bytes(Json.number(removed, "SpaceReclaimed", 0)));

@@ -185,16 +185,20 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
       return images().remove(ref.build()).getImagesDeletedList();
     }
     var steps = cluster.remove(ref.build()).getImagesDeletedList();
-    // Otherwise the node's own copy would appear in its place.
-    if (steps.stream().anyMatch(step -> !step.getDeleted().isEmpty())) {
-      ref.setRef(stored.getId());
-    }
-    try {
-      var _ = images().remove(ref.build());
-    } catch (StatusException _) {
-      // The node has none, or a container uses it.
-    }
+    steps.forEach(this::repeatHere);
     return steps;
+  }
+
+  /// Otherwise the node's own copy would appear in the place of the cluster's image.
+  private void repeatHere(ImageRemoval.Step step) {
+    var ref = ImageRef.newBuilder().setRef(step.getUntagged() + step.getDeleted()).build();
+    try {
+      if (step.getDeleted().isEmpty() || images().get(ref).getRepoTagsCount() == 0) {
+        var _ = images().remove(ref);
+      }
+    } catch (StatusException _) {
+      // The node has no copy, or one that is in use.
+    }
   }
 
   /// As with Docker, a failure before the first line is the answer's status, and a later one its

@@ -69,6 +69,8 @@ public final class TransferDirectory {
       if (image != null && grants.covers(image)) {
         location.addAllBlobs(image.getBlobsList());
         images = Stream.of(image);
+      } else if (image != null && name.digest().isEmpty()) {
+        location.setWithheld(true);
       } else {
         location.setShared(state.nodes().size() > 1 && grants.covers(name.fullRepository()));
       }

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.ImageSource;
 import dev.skein.worker.registry.Registries;
 import dev.skein.worker.transfer.LocalImage;
+import dev.skein.worker.transfer.PushedImage;
 import dev.skein.worker.transfer.Transfers;
 import java.io.IOException;
 import java.time.Duration;
@@ -159,10 +160,14 @@ final class ImageStore {
         name,
         () -> waiters.stream().map(each -> each.login.get()).toList(),
         source -> {
-          if (here != null && source.currentDigest().equals(here.id())) {
-            return here;
+          Consumer<String> progress = line -> waiters.forEach(each -> each.progress.accept(line));
+          if (here == null || !source.currentDigest().equals(here.id())) {
+            return pull(name, source, progress);
           }
-          return pull(name, source, line -> waiters.forEach(each -> each.progress.accept(line)));
+          if (source instanceof PushedImage) {
+            progress.accept("found " + name + " in the cluster");
+          }
+          return here;
         });
   }
 
@@ -184,6 +189,12 @@ final class ImageStore {
       try (var pushed = transfers.pushed(name, location)) {
         return work.read(pushed);
       }
+    }
+    if (location.getWithheld()) {
+      throw new IOException(
+          name.familiar()
+              + " is an image of the cluster, and a worker gets those only for its tasks: use a"
+              + " manager");
     }
     try (var registry = registries.open(name, logins, PATIENCE);
         var shared =

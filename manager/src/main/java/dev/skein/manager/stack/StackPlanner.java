@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 /// the stacks of which nothing is left.
 ///
 /// Each step also writes the stack, so that it fails if a user has just changed or removed that.
-/// The planner must run first in a round, for a step to stay within one change set.
+/// The planner runs last in a round, so that no task is planned for a step that fails.
 public final class StackPlanner implements Planner {
   /// How long a definition may wait for its revision, which a request commits last.
   static final Duration UPLOAD_TIME = Duration.ofMinutes(1);

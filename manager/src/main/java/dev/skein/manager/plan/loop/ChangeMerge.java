@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Merges the changes of a round's planners into one per object, and these into change sets.
 /// Changes of one slot stay in one set: a task and its replacement must be committed together.
+/// So does a deployment's step, which begins with its stack and ends the round.
 final class ChangeMerge {
   /// Limits of one set, well below the store's: several are in flight at once, and a conflict costs
   /// little.
@@ -37,6 +38,10 @@ final class ChangeMerge {
   List<ChangeSet> toSets(Instant now) {
     var groups = new LinkedHashMap<Object, List<Change>>();
     for (var change : merged.values()) {
+      if (change.is(Kinds.STACK) || groups.containsKey(Kinds.STACK)) {
+        groups.computeIfAbsent(Kinds.STACK, _ -> new ArrayList<>()).addAll(toChanges(change));
+        continue;
+      }
       var group = groups.computeIfAbsent(groupOf(change), key -> new ArrayList<>(2));
       // Changes that free a place come before those that take it.
       group.addAll(change.isCreate() ? group.size() : 0, toChanges(change));

@@ -33,7 +33,6 @@ public final class Planners {
   public static List<Planner> create(IdSource ids) {
     var tasks = new TaskFactory(ids);
     return List.of(
-        new StackPlanner(ids),
         new FeaturePlanner(Features.PROGRAM),
         new ClaimPlanner((service, node) -> Requirements.of(service).constraintsHold(node)),
         new RotationPlanner(),
@@ -48,6 +47,7 @@ public final class Planners {
         new SchedulePlanner(),
         new ReapPlanner(),
         new VersionPlanner(),
-        new ImagePlanner());
+        new ImagePlanner(),
+        new StackPlanner(ids));
   }
 }

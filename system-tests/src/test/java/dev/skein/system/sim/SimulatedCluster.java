@@ -60,6 +60,8 @@ public final class SimulatedCluster {
   private final SimulatedTime time = new SimulatedTime(START);
   private final SimulatedLog log;
   private final SimulatedUser user;
+  private final @Nullable SimulatedStacks stacks;
+  private final StackInvariant deployments = new StackInvariant();
   private final SimulatedLoad load = new SimulatedLoad(this);
   private final Admission admission = new Admission(List::of, new SecureRandom());
   private final MoveInvariant moves = new MoveInvariant();
@@ -92,6 +94,7 @@ public final class SimulatedCluster {
     this.ids = new IdSource(random.split());
     this.log = new SimulatedLog(time, chance);
     this.user = new SimulatedUser(this, chance, ids);
+    this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
   }
 
@@ -149,7 +152,8 @@ public final class SimulatedCluster {
     var end = time.now().plus(CONVERGENCE_MAX);
     passUntil(time.now().plusSeconds(20));
     while (true) {
-      var reason = convergence.whyNot();
+      var reason = stacks == null ? null : stacks.whyNot();
+      reason = reason != null ? reason : convergence.whyNot();
       if (reason == null) {
         return;
       }
@@ -158,6 +162,9 @@ public final class SimulatedCluster {
       }
       user.repair();
       user.resumePaused();
+      if (stacks != null) {
+        stacks.repair();
+      }
       passUntil(time.now().plus(REPAIR_PAUSE));
     }
   }
@@ -168,6 +175,9 @@ public final class SimulatedCluster {
     if (!calm) {
       if (hasNetworks) {
         SimulatedNetworks.act(this, chance, ids);
+      }
+      if (stacks != null) {
+        stacks.act();
       }
       user.act();
       time.after(chance.millis(50, 4_000), this::userActs);
@@ -366,6 +376,9 @@ public final class SimulatedCluster {
     StopInvariant.check(commit, time.now());
     volumes.check(commit, time.now());
     JobInvariants.check(commit);
+    if (stacks != null) {
+      deployments.check(commit, time.now());
+    }
     if (hasNetworks) {
       SimulatedNetworks.check(commit.after());
     }

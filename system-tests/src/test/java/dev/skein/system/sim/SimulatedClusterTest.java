@@ -6,7 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.manager.stack.StackPlanner;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.StackService;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
@@ -61,6 +66,35 @@ class SimulatedClusterTest {
                 LongStream.range(100, 200)
                     .forEach(seed -> new SimulatedCluster(seed, forgetful).run()))
         .hasMessageContaining("but its volume is on");
+  }
+
+  @Test
+  void aDeploymentThatKnowsNoDependenciesIsNoticed() {
+    Function<IdSource, List<Planner>> hasty =
+        ids ->
+            Planners.create(ids).stream()
+                .map(each -> each instanceof StackPlanner ? withoutDependencies(each) : each)
+                .toList();
+
+    assertThatThrownBy(
+            () ->
+                LongStream.range(200, 300)
+                    .filter(SimulatedStacks::areIn)
+                    .forEach(seed -> new SimulatedCluster(seed, hasty).run()))
+        .hasMessageContaining("was changed before");
+  }
+
+  private static Planner withoutDependencies(Planner real) {
+    return (state, dirty, now) -> {
+      var changes = new ArrayList<Change>();
+      for (var definition : state.objects(Kinds.STACK_DEFINITION).values()) {
+        var shown = definition.toBuilder();
+        shown.getServicesBuilderList().forEach(StackService.Builder::clearDependsOn);
+        changes.add(ChangeSets.update(Kinds.STACK_DEFINITION, shown.build()));
+      }
+      var seen = state.apply(state.index() + 1, List.of(ChangeSets.of(now, changes))).state();
+      return real.plan(seen, dirty, now);
+    };
   }
 
   private static int firstNoticed(Mutation mutation) {

@@ -125,7 +125,7 @@ final class SimulatedUser {
 
   private List<Service> services(Predicate<Service> filter) {
     return state().services().values().stream()
-        .filter(service -> !service.getPendingDelete())
+        .filter(service -> !service.getPendingDelete() && !SimulatedStacks.owns(service))
         .filter(filter)
         .collect(Collectors.toList());
   }

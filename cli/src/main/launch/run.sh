@@ -2,13 +2,21 @@
 # of the caches, and then sources this.
 . "$scripts/jvm-flags.sh"
 
+# Docker's client reaches ssh://HOST by running this on that host.
+if [ "${0##*/}" = docker ]; then
+  case $#:$* in
+    '2:system dial-stdio' | 3:--host=*' system dial-stdio' | '4:--host '*' system dial-stdio') ;;
+    *) echo "docker: Docker is not installed; this link to Skein only serves 'docker -H ssh://'" >&2 && exit 127 ;;
+  esac
+fi
+
 # The command is the first word that is no option.
 command='' completing='' skip=''
 for word; do
   case $skip:$word in
     yes:*) skip= ;;
     :__complete) completing=yes ;;
-    :-H | :--host | :--tlscacert | :--tlscert | :--tlskey) skip=yes ;;
+    :-H | :--host | :-c | :--context | :--tlscacert | :--tlscert | :--tlskey) skip=yes ;;
     :-*) ;;
     *) command=$word && break ;;
   esac

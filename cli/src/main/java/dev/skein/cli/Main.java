@@ -1,5 +1,6 @@
 package dev.skein.cli;
 
+import dev.skein.cli.client.SshChannel;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -48,6 +49,7 @@ public final class Main {
         && Boolean.getBoolean("skein.resident.missing")) {
       Resident.start(System.getenv("SKEIN_LAUNCHER"));
     }
+    SshChannel.logOut();
     interrupts.exit(code);
   }
 

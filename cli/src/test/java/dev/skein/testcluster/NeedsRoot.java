@@ -10,6 +10,6 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 /// Tests that make namespaces, disks or containers. `./verify --quick` leaves them out by the tag.
 @Tag("root")
 @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
-@Target(ElementType.TYPE)
+@Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)
 public @interface NeedsRoot {}

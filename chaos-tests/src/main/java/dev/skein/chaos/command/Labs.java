@@ -5,6 +5,7 @@ import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.lab.Cluster;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.workload.Manager;
+import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.framework.CommandContext;
@@ -28,7 +29,8 @@ final class Labs {
     if (isNamed(context)) {
       // Don't hurt a cluster other than the named one.
       throw new FailureException(
-          "exercises are for the local cluster (skein dev) only: leave --host and SKEIN_HOST away");
+          "exercises are for the local cluster (skein dev) only: leave --host and SKEIN_HOST away,"
+              + " and use the default context");
     }
     return local(context)
         .orElseThrow(
@@ -49,7 +51,7 @@ final class Labs {
   /// Whether the user named a cluster by its API. The `SKEIN_HOST` proposed by `skein dev up` means
   /// the local one.
   static boolean isNamed(CommandContext context) throws IOException {
-    if (context.host() != null) {
+    if (context.host() != null || !context.contextName().equals(ContextStore.DEFAULT)) {
       return true;
     }
     var named = context.environment().getOrDefault("SKEIN_HOST", "");

@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.DirectoryIteratorException;
@@ -8,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the local cluster of `skein dev up`, so that commands reach it without `SKEIN_HOST` on a
@@ -62,6 +64,17 @@ public final class DevClusterFinder {
             + " start one that is: "
             + isolatedCommand(environment)
         : null;
+  }
+
+  /// A further sentence for a user who finds no daemon while root has an isolated cluster, or "".
+  static String sudoAdvice() {
+    String[] namespaces = new File("/run/netns").list();
+    boolean found =
+        namespaces != null
+            && Stream.of(namespaces).anyMatch(name -> name.matches("skein-\\w{8}-m1"));
+    return found && !"root".equals(System.getProperty("user.name"))
+        ? " For the local cluster that root has started, use sudo."
+        : "";
   }
 
   /// The directory of the user's local cluster; need not exist.

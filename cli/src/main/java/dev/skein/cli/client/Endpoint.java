@@ -4,6 +4,9 @@ import dev.skein.model.UserText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The address of a daemon's API.
@@ -32,6 +35,62 @@ public sealed interface Endpoint {
     }
   }
 
+  /// The socket of a daemon on another machine, through the user's `ssh`.
+  ///
+  /// @param user empty for ssh's default
+  /// @param host name or address, without brackets
+  /// @param port 0 for ssh's default
+  /// @param socket empty for the default on that machine
+  /// @param prompts whether ssh may ask the user
+  record Ssh(String user, String host, int port, String socket, boolean prompts)
+      implements Endpoint {
+
+    /// Names can't pass for options, or command the shell of a `ProxyCommand`.
+    private static final Pattern FORM =
+        Pattern.compile(
+            "ssh://(?:(\\w[\\w.@+-]*)@)?(?:(\\w[\\w.-]*)|\\[([0-9a-fA-F]*:[0-9a-fA-F:.]+)])(?::(\\d{1,5}))?"
+                + "(/[^'\\\\\\p{Cntrl}?#]*)?");
+
+    private static Ssh parse(String text) {
+      if (text.matches("(?s)ssh://[^@/]*:.*@.*")) {
+        // Not quoted, because it is a secret.
+        throw new IllegalArgumentException(
+            "invalid host: ssh:// takes no password; ssh asks for it");
+      }
+      Matcher parts = FORM.matcher(text);
+      if (!parts.matches()) {
+        throw new IllegalArgumentException(
+            "invalid host \"" + text + "\": use ssh://[USER@]HOST[:PORT][/SOCKET]");
+      }
+      int port = parts.group(4) == null ? 0 : Integer.parseInt(parts.group(4));
+      if (parts.group(4) != null && (port < 1 || port > 65535)) {
+        throw new IllegalArgumentException(
+            "invalid host \"" + text + "\": the port must be a number from 1 to 65535");
+      }
+      String socket = Objects.toString(parts.group(5), "");
+      return new Ssh(
+          Objects.toString(parts.group(1), ""),
+          Objects.toString(parts.group(2), parts.group(3)),
+          port,
+          socket.equals("/") ? "" : socket,
+          true);
+    }
+
+    /// The same, for a command that must not ask or wait.
+    public Ssh withoutPrompts() {
+      return new Ssh(user, host, port, socket, false);
+    }
+
+    @Override
+    public String toString() {
+      return "ssh://"
+          + (user.isEmpty() ? "" : user + "@")
+          + (host.indexOf(':') >= 0 ? "[" + host + "]" : host)
+          + (port == 0 ? "" : ":" + port)
+          + socket;
+    }
+  }
+
   /// The endpoint of a Unix socket.
   static Endpoint unix(Path socket) {
     return new Unix(socket.toString());
@@ -57,6 +116,17 @@ public sealed interface Endpoint {
     return ofDaemon(flag, environment, root);
   }
 
+  /// As [#of] without a flag, but the system's daemon if this user has none.
+  static Endpoint ofThisMachine(Map<String, String> environment, boolean root) {
+    Path own = socket(environment, root);
+    boolean found =
+        given(null, environment) != null
+            || (own != null && Files.exists(own))
+            || DevClusterFinder.hasNode(environment, root)
+            || DevClusterFinder.manager(environment) != null;
+    return found ? of(null, environment, root) : ofDaemon(null, Map.of(), true);
+  }
+
   /// The endpoint of this user's own daemon: the flag, else `SKEIN_HOST`, else the default socket.
   ///
   /// @param flag value of `--host`, or null
@@ -72,9 +142,15 @@ public sealed interface Endpoint {
     if (own == null) {
       throw new IllegalArgumentException(
           "XDG_RUNTIME_DIR is not set, so there is no default socket: set SKEIN_HOST or give"
-              + " --host");
+              + " --host"
+              + DevClusterFinder.sudoAdvice().replaceFirst("^ ", ". "));
     }
     return unix(own);
+  }
+
+  /// Whether the flag or `SKEIN_HOST` names an endpoint.
+  static boolean isGiven(@Nullable String flag, Map<String, String> environment) {
+    return given(flag, environment) != null;
   }
 
   private static @Nullable String given(@Nullable String flag, Map<String, String> environment) {
@@ -88,7 +164,8 @@ public sealed interface Endpoint {
     return runtime == null || runtime.isEmpty() ? null : Path.of(runtime, "skein", "skein.sock");
   }
 
-  /// Reads `unix:///PATH`, `tcp://HOST[:PORT]` or an absolute path.
+  /// Reads `unix:///PATH`, `tcp://HOST[:PORT]`, `ssh://[USER@]HOST[:PORT][/SOCKET]` or an absolute
+  /// path.
   ///
   /// @throws IllegalArgumentException if the text is none of these
   static Endpoint parse(String text) {
@@ -105,8 +182,11 @@ public sealed interface Endpoint {
     if (text.startsWith("tcp://")) {
       return tcp(text, text.substring("tcp://".length()));
     }
+    if (text.startsWith("ssh://")) {
+      return Ssh.parse(text);
+    }
     throw new IllegalArgumentException(
-        "invalid host \"" + text + "\": use unix:///PATH or tcp://HOST:PORT");
+        "invalid host \"" + text + "\": use unix:///PATH, ssh://USER@HOST or tcp://HOST:PORT");
   }
 
   private static Endpoint tcp(String text, String authority) {

@@ -192,6 +192,14 @@ public final class EngineClient implements Closeable {
     return new Duplex(stream("POST", target).body(), requireNonNull(connection).sending());
   }
 
+  /// Opens a connection on which the caller speaks HTTP itself, until this client is closed.
+  public Duplex raw() throws IOException {
+    close();
+    HttpConnection opened = connect();
+    connection = opened;
+    return new Duplex(opened.receiving(), opened.sending());
+  }
+
   /// Sends a POST that changes nothing, and copies the answer to `to`.
   public void download(String target, JsonElement body, OutputStream to) throws IOException {
     try {
@@ -409,7 +417,10 @@ public final class EngineClient implements Closeable {
     if (endpoint instanceof Endpoint.Unix) {
       return isDenied(e)
           ? "You may not use this socket: run as its owner or as root."
-          : "Is the daemon running?";
+          : "Is the daemon running?" + DevClusterFinder.sudoAdvice();
+    }
+    if (endpoint instanceof Endpoint.Ssh) {
+      return String.valueOf(e.getMessage());
     }
     if (e instanceof FileSystemException file) {
       return "The TLS file %s %s."

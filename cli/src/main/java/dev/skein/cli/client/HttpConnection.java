@@ -48,6 +48,10 @@ final class HttpConnection implements Closeable {
       return new HttpConnection(
           channel, Channels.newInputStream(channel), Channels.newOutputStream(channel));
     }
+    if (endpoint instanceof Endpoint.Ssh ssh) {
+      SshChannel channel = SshChannel.open(ssh);
+      return new HttpConnection(channel, channel.in(), channel.out());
+    }
     Socket socket = connect((Endpoint.Tcp) endpoint, tls);
     return new HttpConnection(socket, socket.getInputStream(), socket.getOutputStream());
   }
@@ -175,6 +179,11 @@ final class HttpConnection implements Closeable {
     return new Response(code, contentType, body, keepAlive, index);
   }
 
+  /// The receiving side, for a caller that speaks HTTP itself.
+  InputStream receiving() {
+    return in;
+  }
+
   /// The sending side of a connection that the daemon has taken over. Closing it leaves the
   /// receiving side open. Another thread may read meanwhile.
   OutputStream sending() {
@@ -188,8 +197,10 @@ final class HttpConnection implements Closeable {
       public void close() throws IOException {
         if (transport instanceof SocketChannel channel) {
           channel.shutdownOutput();
+        } else if (transport instanceof Socket socket) {
+          socket.shutdownOutput();
         } else {
-          ((Socket) transport).shutdownOutput();
+          this.out.close();
         }
       }
     };

@@ -1,6 +1,7 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.command.config.ConfigCommands;
+import dev.skein.cli.command.context.ContextCommands;
 import dev.skein.cli.command.doctor.DoctorCommand;
 import dev.skein.cli.command.doctor.SupportBundle;
 import dev.skein.cli.command.image.ImageCommands;
@@ -12,6 +13,7 @@ import dev.skein.cli.command.service.ServiceLogs;
 import dev.skein.cli.command.stack.StackCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.system.AuditCommand;
+import dev.skein.cli.command.system.DialStdio;
 import dev.skein.cli.command.system.EventsCommand;
 import dev.skein.cli.command.system.InfoCommand;
 import dev.skein.cli.command.system.VersionCommand;
@@ -47,6 +49,8 @@ final class CommandTree {
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
             new Entry("task", "Inspect tasks", TaskInspection::group),
             new Entry("image", "Manage the images of this node", ImageCommands::group),
+            new Entry("context", "Manage names for daemons", ContextCommands::group),
+            new Entry("system", "Commands for other programs", DialStdio::group),
             new Entry("login", "Log in to a registry", LoginCommands::login),
             new Entry("logout", "Log out from a registry", LoginCommands::logout),
             new Entry(

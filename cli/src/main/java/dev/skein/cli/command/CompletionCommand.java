@@ -2,6 +2,8 @@ package dev.skein.cli.command;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
+import dev.skein.cli.client.ContextStore;
+import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.ArgumentParser;
@@ -28,6 +30,7 @@ final class CompletionCommand {
   static final String CANDIDATES = "__complete";
 
   private static final int ANSWER_SECONDS = 1;
+  private static final int SSH_ANSWER_SECONDS = 3;
 
   private static final String BASH =
       """
@@ -104,6 +107,10 @@ final class CompletionCommand {
     Command command = root;
     int at = 0;
     int end = words.size() - 1;
+    if (end > 0 && words.getFirst().startsWith("-") && !connect(context, words.subList(0, end))) {
+      boolean namesContext = List.of("--context", "-c").contains(words.get(end - 1));
+      return namesContext ? contexts(context) : List.of();
+    }
     while (at < end && command instanceof Group group) {
       String word = words.get(at++);
       if (word.startsWith("-")) {
@@ -136,7 +143,34 @@ final class CompletionCommand {
       return names(leaf.flags());
     }
     Naming naming = leaf.naming();
+    if (naming != null && naming.route().isEmpty()) {
+      return contexts(context);
+    }
     return naming == null ? leaf.words() : fromDaemon(context, naming.route(), naming.field());
+  }
+
+  /// Follows the line's options before the command; false if they are incomplete or wrong.
+  private static boolean connect(CommandContext context, List<String> words) {
+    try {
+      Program.connect(context, new ArgumentParser(Program.GLOBAL, false).parse(words));
+      return true;
+    } catch (UsageException e) {
+      return false;
+    }
+  }
+
+  private static List<String> contexts(CommandContext context) {
+    List<String> names = new ArrayList<>(context.contexts().names());
+    names.add(ContextStore.DEFAULT);
+    return names;
+  }
+
+  private static EngineClient client(CommandContext context) {
+    if (context.endpoint() instanceof Endpoint.Ssh ssh) {
+      context.requireOwnProcess();
+      return new EngineClient(ssh.withoutPrompts(), null, SSH_ANSWER_SECONDS);
+    }
+    return context.client(ANSWER_SECONDS);
   }
 
   private static List<String> names(List<Flag> flags) {
@@ -148,7 +182,7 @@ final class CompletionCommand {
 
   private static Iterable<String> fromDaemon(CommandContext context, String target, String path) {
     TreeSet<String> names = new TreeSet<>();
-    try (EngineClient client = context.client(ANSWER_SECONDS)) {
+    try (EngineClient client = client(context)) {
       String wrapper = WRAPPED_LISTS.get(target);
       for (JsonElement object :
           wrapper == null ? client.list(target) : Json.array(client.object(target), wrapper)) {

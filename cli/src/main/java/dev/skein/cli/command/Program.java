@@ -26,7 +26,12 @@ public final class Program {
   /// The options before the command.
   static final List<Flag> GLOBAL =
       List.of(
-          Flag.string("host", 'H', "string", "Daemon to talk to: unix:///PATH or tcp://HOST:PORT"),
+          Flag.string(
+              "host",
+              'H',
+              "string",
+              "Daemon to talk to: unix:///PATH, ssh://USER@HOST or tcp://HOST:PORT"),
+          Flag.string("context", 'c', "string", "Context that names the daemon"),
           Flag.string("tlscacert", "string", "Trust daemons signed by this authority"),
           Flag.string("tlscert", "string", "TLS certificate of this client"),
           Flag.string("tlskey", "string", "TLS key of this client"),
@@ -52,11 +57,7 @@ public final class Program {
       List<Flag> flags = new ArrayList<>(GLOBAL);
       flags.add(HELP);
       Arguments global = new ArgumentParser(flags, false).parse(words);
-      context.connectTo(
-          global.text("host"),
-          global.text("tlscacert"),
-          global.text("tlscert"),
-          global.text("tlskey"));
+      connect(context, global);
       List<String> rest = global.positional();
       Group root = CommandTree.root();
       if (global.is("version")) {
@@ -89,6 +90,16 @@ public final class Program {
       context.out().flush();
       context.err().flush();
     }
+  }
+
+  /// Applies the options before the command.
+  static void connect(CommandContext context, Arguments global) {
+    context.connectTo(
+        global.text("host"),
+        global.text("tlscacert"),
+        global.text("tlscert"),
+        global.text("tlskey"));
+    context.useContext(global.text("context"));
   }
 
   private int descend(Group group, List<String> words, List<String> path) throws IOException {

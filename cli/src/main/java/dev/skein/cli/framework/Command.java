@@ -49,6 +49,9 @@ public sealed interface Command {
   /// @param route lists the objects
   /// @param field the path to an object's name, or to its list of names
   record Naming(String route, String field) {
+    /// Without a route, because the client keeps them.
+    public static final Naming CONTEXTS = new Naming("", "");
+
     public static final Naming NODES = new Naming("/nodes", "Description.Hostname");
     public static final Naming NETWORKS = new Naming("/networks", "Name");
     public static final Naming SERVICES = new Naming("/services", "Spec.Name");

@@ -1,11 +1,13 @@
 package dev.skein.cli.framework;
 
 import com.google.gson.JsonElement;
+import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
 import dev.skein.model.UserText;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -30,6 +32,7 @@ public final class CommandContext {
   private final boolean terminal;
   private final boolean root;
   private @Nullable String host;
+  private @Nullable String contextName;
   private @Nullable String tlsCa;
   private @Nullable String tlsCert;
   private @Nullable String tlsKey;
@@ -86,6 +89,56 @@ public final class CommandContext {
     this.tlsCa = ca;
     this.tlsCert = cert;
     this.tlsKey = key;
+  }
+
+  /// Sets the value of `--context`; null or empty for none.
+  public void useContext(@Nullable String name) {
+    contextName = name == null || name.isEmpty() ? null : name;
+  }
+
+  /// Without options, leads to a daemon of this machine: the user's stored context is ignored, and
+  /// the system's daemon serves a user who has none.
+  public void preferThisMachine() {
+    if (contextName == null && (host == null || host.isEmpty())) {
+      host = UsageException.unless(() -> Endpoint.ofThisMachine(environment, root)).toString();
+    }
+  }
+
+  /// The user's contexts.
+  public ContextStore contexts() {
+    return new ContextStore(environment);
+  }
+
+  /// The name of the context that applies.
+  public String contextName() throws IOException {
+    if (host == null || host.isEmpty()) {
+      return contextName == null ? contexts().current() : contextName;
+    }
+    if (contextName != null) {
+      throw new UsageException("give either --host or --context");
+    }
+    return ContextStore.DEFAULT;
+  }
+
+  /// The daemon that commands talk to without a stored context.
+  ///
+  /// @throws UsageException if the options or variables are malformed
+  public ContextStore.Context defaultContext() {
+    return new ContextStore.Context(
+        ContextStore.DEFAULT,
+        "SKEIN_HOST, the local cluster or your own daemon",
+        UsageException.unless(() -> Endpoint.of(host, environment, root)),
+        UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, environment)));
+  }
+
+  /// Null if the default context applies.
+  private ContextStore.@Nullable Context storedContext() {
+    try {
+      String name = contextName();
+      return name.equals(ContextStore.DEFAULT) ? null : contexts().get(name);
+    } catch (IOException e) {
+      throw new UsageException(Failures.message(e));
+    }
   }
 
   /// Declares that the command runs in the resident client, without the user's working directory,
@@ -205,9 +258,12 @@ public final class CommandContext {
 
   /// The daemon's address.
   ///
-  /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed
+  /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed, or the context is missing
   public Endpoint endpoint() {
-    return UsageException.unless(() -> Endpoint.of(host, environment, root));
+    ContextStore.Context stored = storedContext();
+    return stored != null
+        ? stored.endpoint()
+        : UsageException.unless(() -> Endpoint.of(host, environment, root));
   }
 
   /// The API address for a daemon started here. Never a socket of the local cluster.
@@ -221,7 +277,14 @@ public final class CommandContext {
   ///
   /// @throws UsageException if only some of them are given
   public @Nullable TlsFiles tls() {
-    return UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, environment));
+    ContextStore.Context stored = storedContext();
+    TlsFiles kept = stored == null ? null : stored.tls();
+    // A context's directory takes the place of the variable's.
+    Map<String, String> variables =
+        kept != null
+            ? Map.of("SKEIN_CERT_PATH", String.valueOf(kept.key().getParent()))
+            : stored == null ? environment : Map.of();
+    return UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, variables));
   }
 
   /// A new client for the daemon. It connects at the first call; the caller closes it.

@@ -38,7 +38,8 @@ public final class Help {
           """
 
           Environment:
-            SKEIN_HOST        Daemon to talk to, when --host is not given
+            SKEIN_HOST        Daemon to talk to, when --host and --context are not given
+            SKEIN_CONTEXT     Context to use, when no host is given
             SKEIN_CERT_PATH   Directory with ca.pem, cert.pem and key.pem for tcp:// hosts
 
           Exit codes:

@@ -113,6 +113,8 @@ public final class Train {
           "swarm join-token -q --rotate manager",
           "swarm update --task-history-limit 3",
           "swarm leave",
+          "context ls",
+          "system dial-stdio --help",
           "completion bash",
           "__complete node inspect n",
           "--help",

@@ -5,11 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.system.client.Docker;
 import dev.skein.system.client.Http;
+import dev.skein.system.client.SshLogin;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
+import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.MethodOrderer;
@@ -17,6 +20,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /// The same story with Docker's own client. The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -222,6 +226,32 @@ final class DockerStoryTest {
 
   @Test
   @Order(9)
+  @NeedsRoot
+  void bothClientsComeThroughSsh(@TempDir Path home) throws Exception {
+    var user = new SshLogin(home, n1.host());
+    n1.cli().ok(words("service create --name far --update-monitor 1s --process -- sleep 600"));
+    user.run("skein context create far --host ssh://root@node && skein context use far").ok();
+    // This takes several connections, and ends only if the end of the input arrives.
+    assertThat(user.run("head -c 3000000 /dev/zero | skein exec -i far wc -c").ok().text())
+        .isEqualTo("3000000");
+    assertThat(user.logins()).isEqualTo(1);
+    assertThat(user.run("skein __complete service ps fa").ok().text()).isEqualTo("far");
+    assertThat(user.run("docker -H ssh://root@node service ls --format {{.Name}}").ok().lines())
+        .contains("far");
+    assertThat(user.run("far/docker ps").failed().err()).contains("Docker is not installed");
+
+    var absent = user.run("skein -H ssh://root@node/no/socket service rm far");
+    assertThat(absent.code()).isEqualTo(125);
+    assertThat(absent.err()).contains("unix:///no/socket", "No daemon answers this user");
+    var refused = user.run("skein -H ssh://no-such-user@node service rm far");
+    assertThat(refused.code()).isEqualTo(125);
+    assertThat(refused.err()).contains("Permission denied", "ssh could not log in");
+    var socket = n1.host().substring("unix://".length());
+    user.run("skein -H ssh://root@node" + socket + " service rm far").ok();
+  }
+
+  @Test
+  @Order(10)
   void theSwarmIsLeft() throws Exception {
     new Docker(n2).ok("swarm", "leave");
     Await.soon(

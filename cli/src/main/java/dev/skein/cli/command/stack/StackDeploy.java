@@ -2,6 +2,7 @@ package dev.skein.cli.command.stack;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
@@ -12,9 +13,11 @@ import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -100,6 +103,7 @@ final class StackDeploy {
       refuseServiceAsStack(client, requireNonNull(project), request);
     }
 
+    adviseOnLocalCluster(context, client, request);
     var images = new StackImages(context, arguments, client, conversion, request);
     images.resolve();
     if (dryRun) {
@@ -135,6 +139,21 @@ final class StackDeploy {
       request.addAllOnly(conversion.withHooks(Conversion.serviceName(stack, service)));
     }
     return request.build();
+  }
+
+  /// Without root the deployment could only fail, after its builds and its timeout.
+  private static void adviseOnLocalCluster(
+      CommandContext context, EngineClient client, DeployStackRequest request)
+      throws FailureException {
+    var advice = DevClusterFinder.containerAdvice(client.endpoint(), context.environment());
+    if (advice != null
+        && request.getContent().getServicesList().stream()
+            .anyMatch(each -> RuntimeKind.of(each.getSpec().getTaskTemplate()).hasImage())) {
+      if (!context.root()) {
+        throw new FailureException(advice);
+      }
+      context.warn(advice);
+    }
   }
 
   /// Compose's users write `up web` for one service. Here that would start a second stack.

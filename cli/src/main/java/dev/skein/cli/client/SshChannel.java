@@ -1,0 +1,200 @@
+package dev.skein.cli.client;
+
+import java.io.Closeable;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InterruptedIOException;
+import java.io.OutputStream;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/// A connection to a daemon through `ssh` and `skein system dial-stdio`. ssh has the terminal and
+/// standard error for its prompts and messages. All connections of a process to one machine share
+/// one login, through ssh's control socket.
+///
+/// One thread may read while another writes, and any may close.
+public final class SshChannel implements Closeable {
+
+  /// The control sockets, each in a private directory. Guarded by the class.
+  private static final Map<Endpoint.Ssh, Path> LOGINS = new HashMap<>();
+
+  private static final int LOOK_AGAIN_MILLIS = 2;
+  private static final int END_MILLIS = 2000;
+
+  private final Endpoint.Ssh endpoint;
+  private final Process ssh;
+  private volatile boolean answered;
+  private volatile boolean closed;
+
+  private SshChannel(Endpoint.Ssh endpoint, Process ssh) {
+    this.endpoint = endpoint;
+    this.ssh = ssh;
+  }
+
+  /// Returns when the user is logged in, so that no time limit runs while ssh asks.
+  static synchronized SshChannel open(Endpoint.Ssh endpoint) throws IOException {
+    Path control = controlSocket(endpoint);
+    Process ssh;
+    try {
+      ssh = new ProcessBuilder(command(endpoint, control)).redirectError(Redirect.INHERIT).start();
+    } catch (IOException e) {
+      throw new IOException("The program ssh is missing: install the package openssh-client.", e);
+    }
+    while (!Files.exists(control)) {
+      if (hasEnded(ssh, LOOK_AGAIN_MILLIS) && !Files.exists(control)) {
+        throw new IOException("ssh could not log in.");
+      }
+    }
+    return new SshChannel(endpoint, ssh);
+  }
+
+  private static Path controlSocket(Endpoint.Ssh endpoint) throws IOException {
+    Path known = LOGINS.get(endpoint);
+    if (known != null) {
+      return known;
+    }
+    if (LOGINS.isEmpty()) {
+      Runtime.getRuntime().addShutdownHook(new Thread(SshChannel::logOutAtSignal, "log-out"));
+    }
+    Path control = Files.createTempDirectory("skein-ssh").resolve("s");
+    LOGINS.put(endpoint, control);
+    return control;
+  }
+
+  static List<String> command(Endpoint.Ssh endpoint, Path control) {
+    List<String> words =
+        new ArrayList<>(List.of("ssh", "-T", "-a", "-x", "-S", control.toString()));
+    // The time ends the login of a process that was killed.
+    words.addAll(List.of("-oControlMaster=auto", "-oControlPersist=60"));
+    words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none"));
+    words.addAll(
+        endpoint.prompts()
+            ? List.of("-oConnectTimeout=30")
+            : List.of("-oConnectTimeout=2", "-oBatchMode=yes"));
+    if (!endpoint.user().isEmpty()) {
+      words.addAll(List.of("-l", endpoint.user()));
+    }
+    if (endpoint.port() != 0) {
+      words.addAll(List.of("-p", Integer.toString(endpoint.port())));
+    }
+    // The other machine's shell reads the command. A socket's path has no quotes.
+    String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
+    words.addAll(List.of("--", endpoint.host(), "skein " + host + "system dial-stdio"));
+    return words;
+  }
+
+  /// Ends this process's logins.
+  public static void logOut() {
+    logOut("exit");
+  }
+
+  /// A command may still use its open connections for its last words.
+  private static void logOutAtSignal() {
+    logOut("stop");
+  }
+
+  private static synchronized void logOut(String how) {
+    for (Path control : LOGINS.values()) {
+      try {
+        if (Files.exists(control)) {
+          var _ =
+              hasEnded(
+                  new ProcessBuilder(
+                          "ssh", "-F/dev/null", "-S", control.toString(), "-O", how, "any")
+                      .redirectError(Redirect.DISCARD)
+                      .start(),
+                  END_MILLIS);
+        }
+        Files.deleteIfExists(control);
+        Files.deleteIfExists(control.getParent());
+      } catch (IOException e) {
+        // The login ends by itself.
+      }
+    }
+  }
+
+  private static boolean hasEnded(Process process, int millis) throws InterruptedIOException {
+    try {
+      return process.waitFor(millis, TimeUnit.MILLISECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted");
+    }
+  }
+
+  InputStream in() {
+    return new FilterInputStream(ssh.getInputStream()) {
+      @Override
+      public int read(byte[] bytes, int offset, int length) throws IOException {
+        int count = in.read(bytes, offset, length);
+        if (count < 0) {
+          explainEnd();
+        }
+        answered |= count > 0;
+        return count;
+      }
+    };
+  }
+
+  /// Closing it tells the daemon that nothing more comes.
+  OutputStream out() {
+    OutputStream pipe = ssh.getOutputStream();
+    return new OutputStream() {
+      @Override
+      public void write(int one) throws IOException {
+        write(new byte[] {(byte) one}, 0, 1);
+      }
+
+      @Override
+      public void write(byte[] bytes, int offset, int length) throws IOException {
+        try {
+          pipe.write(bytes, offset, length);
+          pipe.flush();
+        } catch (IOException e) {
+          explainEnd();
+          throw e;
+        }
+      }
+
+      @Override
+      public void close() throws IOException {
+        pipe.close();
+      }
+    };
+  }
+
+  /// Throws if the connection has not ended by the daemon's will. Some exit codes prove that no
+  /// daemon got the request.
+  private void explainEnd() throws IOException {
+    if (closed) {
+      throw new IOException("it was closed");
+    }
+    if (answered || !hasEnded(ssh, END_MILLIS)) {
+      return;
+    }
+    String advice =
+        switch (ssh.exitValue()) {
+          case 2 -> "Is Skein on that machine older than this client?";
+          case 125 -> "No daemon answers this user on that machine.";
+          case 126, 127 -> "That machine has no program skein in this user's PATH.";
+          default -> null;
+        };
+    if (advice != null) {
+      throw new UnreachableException(
+          "Cannot connect to the Skein daemon at " + endpoint + ". " + advice, null);
+    }
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    ssh.destroy();
+  }
+}

@@ -1,0 +1,67 @@
+package dev.skein.cli.command.system;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+
+/// `skein system dial-stdio`, the far end of `ssh://`.
+public final class DialStdio {
+  private static final int BUFFER_BYTES = 64 * 1024;
+
+  private DialStdio() {}
+
+  public static Group group() {
+    return new Group(
+        "Commands for other programs",
+        List.of(
+            new Entry(
+                "dial-stdio", "Join standard input and output to the daemon", DialStdio::leaf)));
+  }
+
+  private static Leaf leaf() {
+    return Leaf.of(
+            "",
+            "Join standard input and output to the API of this machine's daemon. Clients run this"
+                + " for a host like ssh://USER@HOST.")
+        .examples("skein system dial-stdio")
+        .does(
+            (context, arguments) -> {
+              context.preferThisMachine();
+              try (EngineClient client = context.client()) {
+                EngineClient.Duplex daemon = client.raw();
+                Thread.ofPlatform().daemon().start(() -> send(daemon.sent()));
+                receive(daemon.received(), context);
+              }
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  private static void send(OutputStream daemon) {
+    try (daemon) {
+      byte[] buffer = new byte[BUFFER_BYTES];
+      for (int count = System.in.read(buffer); count >= 0; count = System.in.read(buffer)) {
+        daemon.write(buffer, 0, count);
+      }
+    } catch (IOException e) {
+      // The daemon has stopped reading; its answer may still be on the way.
+    }
+  }
+
+  private static void receive(InputStream daemon, CommandContext context) throws IOException {
+    byte[] buffer = new byte[BUFFER_BYTES];
+    for (int count = daemon.read(buffer); count >= 0; count = daemon.read(buffer)) {
+      context.out().write(buffer, 0, count);
+      // This flushes, and tells whether the client has gone.
+      if (context.out().checkError()) {
+        return;
+      }
+    }
+  }
+}

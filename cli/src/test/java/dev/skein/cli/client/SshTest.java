@@ -1,0 +1,69 @@
+package dev.skein.cli.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class SshTest {
+
+  private static List<String> command(String host) {
+    return SshChannel.command((Endpoint.Ssh) Endpoint.parse(host), Path.of("/s"));
+  }
+
+  @Test
+  void anAddressBecomesTheWordsOfSsh() {
+    assertThat(command("ssh://node/"))
+        .endsWith("--", "node", "skein system dial-stdio")
+        .doesNotContain("-l", "-p");
+    assertThat(command("ssh://me@corp.test@[fd00::1]:2222/run/a b;c"))
+        .endsWith(
+            "-l",
+            "me@corp.test",
+            "-p",
+            "2222",
+            "--",
+            "fd00::1",
+            "skein '--host=unix:///run/a b;c' system dial-stdio");
+  }
+
+  @Test
+  void namesThatAProgramCouldTakeForMoreAreRefused() {
+    for (var rest :
+        List.of(
+            "", "-V", "-l@h", "a b", "$a@h", "h;x", "h/it's", "h:0", "h:65536", "h?a=b", "@h")) {
+      assertThatIllegalArgumentException()
+          .as(rest)
+          .isThrownBy(() -> Endpoint.parse("ssh://" + rest));
+    }
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> Endpoint.parse("ssh://me:sesame@h"))
+        .withMessageContaining("no password")
+        .withMessageNotContaining("sesame");
+  }
+
+  @Test
+  void anyTextIsRefusedOrReadBackAsPrinted() {
+    var random = new Random(26);
+    var parts = List.of("a", "1", "22", "@", ":", "/", "[", "]", "-", ".", "'", " ", "\n", "::1");
+    var accepted = 0;
+    for (var i = 0; i < 5000; i++) {
+      var text = new StringBuilder("ssh://");
+      random.ints(random.nextInt(7), 0, parts.size()).forEach(at -> text.append(parts.get(at)));
+      Endpoint.Ssh read;
+      try {
+        read = (Endpoint.Ssh) Endpoint.parse(text.toString());
+      } catch (IllegalArgumentException e) {
+        assertThat(e).hasMessageStartingWith("invalid host");
+        continue;
+      }
+      accepted++;
+      assertThat(Endpoint.parse(read.toString())).isEqualTo(read);
+      assertThat(read.host()).doesNotStartWith("-");
+    }
+    assertThat(accepted).isGreaterThan(100);
+  }
+}

@@ -655,6 +655,25 @@ class ProgramTest {
   }
 
   @Test
+  void oneUpdateMayGiveAPortSeveralAddresses() {
+    skein.on("GET /services/web", SERVICE).on("POST /services/", "{}");
+    Result result =
+        skein.run(
+            words(
+                """
+                service update -d --publish-add 127.0.0.1::80 --publish-add [::1]::80 --alias-add db
+                  --privileged --pid host --shm-size 1k --mount-add target=/d,volume-seed=seed web
+                """));
+    assertThat(result.err()).isEmpty();
+    String port =
+        "{\"Protocol\":\"tcp\",\"TargetPort\":80,\"PublishMode\":\"ingress\",\"HostAddr\":\"%s\"}";
+    assertThat(skein.body("POST"))
+        .contains("\"Ports\":[" + port.formatted("127.0.0.1") + "," + port.formatted("::1") + "]")
+        .contains("\"Aliases\":[\"db\"]", "\"SeedImage\":\"seed\"")
+        .contains("\"Privileged\":true,\"HostPID\":true,\"ShmSize\":1024");
+  }
+
+  @Test
   void aVariableWithABlankNameIsLeftToTheDaemonToRefuse() {
     skein.refuse("POST /services/create", 400, "invalid environment variable");
     Result result = skein.run("service", "create", "-e", " ", "nginx");

@@ -112,6 +112,13 @@ class KernelMeshTest {
     assertThat(List.of(ask(node.host, "127.0.0.1"), ask(node.host, "::1")))
         .containsOnly("far 10.9.0.1");
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
+    try (var client = node.host.call(DatagramSocket::new)) {
+      client.setSoTimeout(60_000);
+      var packet = new DatagramPacket(new byte[64], 64, InetAddress.ofLiteral("::1"), Site.PORT);
+      client.send(packet);
+      client.receive(packet);
+      assertThat(new String(packet.getData(), StandardCharsets.US_ASCII)).startsWith("far");
+    }
     assertThat(node.run("ss", "-Hlnu", "sport", Integer.toString(Site.PORT)).lines())
         .hasSize(2)
         .allMatch(line -> line.matches(".* (127.0.0.1|\\[::1]):8080 .*"));

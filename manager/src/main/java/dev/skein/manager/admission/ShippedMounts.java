@@ -11,7 +11,7 @@ import java.util.Map;
 /// Lets two clients deploy one file in turn. For a relative path, Docker's client binds a path of
 /// the nodes and Skein's ships the content. The running service may have data in either place, so
 /// it keeps the kind of mount that it has.
-final class ShippedMounts {
+public final class ShippedMounts {
   private ShippedMounts() {}
 
   /// `given` with the running mounts that stand for its own, and without the origins of mounts that
@@ -19,7 +19,7 @@ final class ShippedMounts {
   ///
   /// @param fromDocker whether the client can't ship; one that can means a bind when it sends one
   /// @param warnings gets one for each mount that stays
-  static ServiceSpec kept(
+  public static ServiceSpec kept(
       ServiceSpec running, ServiceSpec given, boolean fromDocker, List<String> warnings) {
     if (given.getShippedFromCount() == 0) {
       return given;

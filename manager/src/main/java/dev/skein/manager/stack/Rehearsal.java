@@ -192,6 +192,7 @@ final class Rehearsal {
       problems.check("service " + removal, () -> Resources.removeService(scratch, name, removal));
     }
     for (var step : steps) {
+      warn("service " + step.spec().getName(), step.keptBinds());
       isHealthy &= step.action() == ServiceStep.Action.NONE;
       if (step.action() != ServiceStep.Action.NONE && step.action() != ServiceStep.Action.WATCH) {
         problems.check("service " + step.spec().getName(), () -> service(before, step));

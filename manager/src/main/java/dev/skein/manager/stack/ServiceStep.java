@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Stacks;
@@ -56,6 +57,7 @@ final class ServiceStep {
   private final ServiceSpec present;
   private final RegistryAuth auth;
   private final List<FieldChange> fields = new ArrayList<>();
+  private final List<String> keptBinds = new ArrayList<>();
   private final Action action;
   private ServiceSpec spec;
   private int restarts;
@@ -86,7 +88,7 @@ final class ServiceStep {
       action = Action.RECREATE;
       return;
     }
-    spec = keeping(present, spec);
+    spec = keeping(present, ShippedMounts.kept(present, spec, false, keptBinds));
     var health = new ServiceHealth(state, running, now);
     var follows =
         wanted.getDependsOnList().stream()
@@ -174,6 +176,11 @@ final class ServiceStep {
 
   List<FieldChange> fields() {
     return fields;
+  }
+
+  /// A warning for each bind that stays in the place of a shipped mount.
+  List<String> keptBinds() {
+    return keptBinds;
   }
 
   /// Whether all tasks are new after the step.

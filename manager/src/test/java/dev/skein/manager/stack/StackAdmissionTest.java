@@ -15,6 +15,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.StackSummary;
 import dev.skein.state.ChangeSets;
@@ -99,6 +100,21 @@ class StackAdmissionTest extends StackWorld {
             "TaskTemplate.ContainerSpec.Secrets[key].SecretID");
     assertThat(answer.getChanges(1).getReplacedTasksList()).containsExactly("web.1", "web.2");
     assertThat(deploy()).isEqualTo(answer);
+  }
+
+  @Test
+  void aBindThatStaysIsAWarningAndNoChange() throws Exception {
+    spec("web").getTaskTemplateBuilder().clearRuntime().getContainerSpecBuilder().setImage("web:1");
+    var mount = container("web").addMountsBuilder().setSource("/app/data").setTarget("/data");
+    createByHand(spec("web").clone().putLabels(Stacks.LABEL, "shop"));
+    world.passWorking(ofSeconds(10));
+
+    mount.setType(MountType.MOUNT_TYPE_VOLUME).setSource("data");
+    spec("web").putShippedFrom("/data", "/app/data");
+    var answer = deployed();
+    assertThat(lines(answer)).isEmpty();
+    assertThat(answer.getWarningsList()).singleElement().asString().contains("/data stays a bind");
+    assertThat(dryRun().changes()).isEmpty();
   }
 
   @Test

@@ -69,9 +69,10 @@ public final class YamlDocument {
             .setBufferSize(text.length() + 2)
             .build();
     try {
-      checkLimits(new Parse(settings).parseString(text));
+      var spaced = Tabs.spaced(text, settings);
+      checkLimits(new Parse(settings).parseString(spaced));
       var roots = new ArrayList<Node>();
-      for (var document : new Compose(settings).composeAllFromString(text)) {
+      for (var document : new Compose(settings).composeAllFromString(spaced)) {
         if (!(document instanceof ScalarNode scalar && scalar.getValue().isEmpty())) {
           roots.add(document);
         }

@@ -11,9 +11,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.cli.yaml.YamlDocument.InvalidException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 class YamlPropertyTest extends ParserProperties {
   @Override
@@ -68,6 +72,21 @@ class YamlPropertyTest extends ParserProperties {
       check(text);
     }
     refused("a: \033", "YAML does not allow the character U+001B");
+  }
+
+  @Example
+  void tabsSeparateThePartsOfALineAndStayInValues() throws InvalidException {
+    var text = "\t# c\na:\t'😀\tb'\t# c\n\t\nb:\t\n  -\tc\td\t\nc: |\n  e\t\n  \tf\n";
+    var entries = ((MappingNode) Objects.requireNonNull(YamlDocument.parse(text))).getValue();
+    var list = (SequenceNode) entries.get(1).getValueNode();
+    assertThat(
+            List.of(
+                entries.get(0).getValueNode(),
+                list.getValue().getFirst(),
+                entries.get(2).getValueNode()))
+        .map(value -> ((ScalarNode) value).getValue())
+        .containsExactly("😀\tb", "c\td", "e\t\n\tf\n");
+    assertThatThrownBy(() -> YamlDocument.parse("a:\n\tb: c\n")).hasMessageContaining("TAB");
   }
 
   private static void refused(String text, String message) {

@@ -42,7 +42,10 @@ final class Assembly {
       try {
         return text == null ? null : new Source(path, shown, YamlDocument.parseAll(text));
       } catch (YamlDocument.InvalidException e) {
-        reading.error(new Place(shown, e.line()), "", String.valueOf(e.getMessage()));
+        var message = String.valueOf(e.getMessage());
+        var advice = "; check the indentation, and put a value with special characters in quotes";
+        reading.error(
+            new Place(shown, e.line()), "", message + (message.contains("not YAML") ? advice : ""));
         return null;
       }
     }
@@ -89,9 +92,9 @@ final class Assembly {
         reading.stackFile();
       }
       for (var document : source.documents()) {
-        Value file = new FileReader(reading, source.shown(), directory, variables).read(document);
-        var includes = items(entries(file).remove("include"));
-        for (var include : includes.reversed()) {
+        Value file =
+            new DocumentReader(reading, source.shown(), directory, variables).read(document);
+        for (var include : items(entries(file).remove("include"))) {
           file = Merge.of(reading, ComposeSchema.FILE, included(include, source), file);
         }
         var services = entries(child(file, "services"));
@@ -200,8 +203,7 @@ final class Assembly {
     if (others != null && others.containsKey(wanted)) {
       base = extend(others, wanted, chain);
     } else if (others != null) {
-      var advice =
-          reading.advice(link.place(), wanted, others.keySet(), "name one under \"service\"");
+      var advice = reading.advice(wanted, others.keySet(), "name one under \"service\"");
       reading.error(
           link.place(), key, "there is no service " + Reading.quoted(wanted) + ": " + advice);
     }
@@ -221,7 +223,7 @@ final class Assembly {
     var path = Path.of(text(file));
     var source = extended.containsKey(path) ? null : source(file, key);
     if (source != null) {
-      var reader = new FileReader(reading, source.shown(), path.resolveSibling(""), variables);
+      var reader = new DocumentReader(reading, source.shown(), path.resolveSibling(""), variables);
       var services = new LinkedHashMap<String, Value>();
       for (var document : source.documents()) {
         services.putAll(entries(child(reader.read(document), "services")));
@@ -236,9 +238,9 @@ final class Assembly {
   private @Nullable Value completed(Value value, Type type, String key) {
     if (value instanceof Sequence sequence) {
       var items = new ArrayList<Value>();
-      var index = 0;
       for (var item : sequence.items()) {
-        var complete = completed(item, type.item(), key + "[" + index++ + "]");
+        // After merging, an item's index would not be the one in its file.
+        var complete = completed(item, type.item(), key);
         if (complete != null) {
           items.add(complete);
         }

@@ -116,7 +116,7 @@ final class Consistency {
         if (section.equals("volumes")) {
           otherwise += ", or begin a path with ./";
         }
-        var advice = reading.advice(reference.place(), name, declared, otherwise);
+        var advice = reading.advice(name, declared, otherwise);
         reading.error(
             reference.place(),
             key + "." + section,
@@ -140,9 +140,12 @@ final class Consistency {
         continue;
       }
       dependencies.remove(name);
+      if (child(service, "links") instanceof Sequence links) {
+        reading.spend(links);
+        links.items().removeIf(link -> (text(link) + ":").startsWith(name + ":"));
+      }
       if (!inactive.contains(name) && !reading.failed("services." + name)) {
-        var advice =
-            reading.advice(place, name, services.keySet(), "remove it, or add the service");
+        var advice = reading.advice(name, services.keySet(), "remove it, or add the service");
         report(
             entry.getValue(), key, "there is no service " + Reading.quoted(name) + ": " + advice);
       } else if (inactive.contains(name) && text(entry.getValue(), "required").equals("true")) {

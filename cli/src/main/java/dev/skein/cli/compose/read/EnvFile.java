@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// Reads `.env`, `env_file` and `label_file`. The values may be secret, so no message quotes them.
 final class EnvFile {
   private static final Pattern NAME =
-      Pattern.compile("(?:export\\h++)?([\\p{L}\\p{N}_.\\[\\]/-]++)\\h*+([=:]\\h*+|$|(?=#))");
-  private static final Pattern RAW_NAME = Pattern.compile("([^\\s=]++)(=|$)");
+      Pattern.compile("(?:export\\h++)?([\\p{L}\\p{N}_.\\[\\]/-]++)\\h*+([=:]\\h*+|(?=[#\n]|\\z))");
+  private static final Pattern RAW_NAME = Pattern.compile("([^\\s=]++)(=|(?=\n|\\z))");
   private static final Pattern ESCAPE = Pattern.compile("\\\\([abfnrtv$\"\\\\]|0[0-3][0-7]{2})");
 
   private final Reading reading;
@@ -67,7 +67,7 @@ final class EnvFile {
         advance(at + 1);
       } else if (first == '#') {
         advance(lineEnd());
-      } else if (name.region(at, lineEnd()).lookingAt()) {
+      } else if (name.region(at, text.length()).lookingAt()) {
         at = name.end();
         variable(name.group(1), !name.group(2).isEmpty(), raw);
       } else {

@@ -34,8 +34,9 @@ final class Merge {
       for (var entry : second.entries().entrySet()) {
         var name = entry.getKey();
         var earlier = entries.get(name);
-        var keeps = entry.getValue() instanceof Empty && !reading.replaces(entry.getValue());
-        if (earlier == null || !keeps || type.name().equals("variables")) {
+        // A name alone, as in a list of networks, keeps its earlier settings.
+        var bare = entry.getValue() instanceof Empty && !reading.replaces(entry.getValue());
+        if (!bare || !(earlier instanceof Mapping)) {
           entries.put(name, of(reading, type.child(name), earlier, entry.getValue()));
         }
       }

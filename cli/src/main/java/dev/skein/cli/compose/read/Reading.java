@@ -37,6 +37,7 @@ final class Reading {
   static final int VALUE_SIZE = 16;
 
   private static final int QUOTED_MAX = 80;
+  private static final int SUGGESTIONS_MAX = 100;
 
   final ComposeOptions options;
 
@@ -48,6 +49,7 @@ final class Reading {
   private final Set<String> failedKeys = new HashSet<>();
   private final Set<String> unsetVariables = new HashSet<>();
   private int errors;
+  private int suggestions;
   private int files;
   private long size;
   private boolean stackFile;
@@ -194,15 +196,13 @@ final class Reading {
   }
 
   /// The advice for a name that is not known: the nearest known name, or else `otherwise`.
-  String advice(Place place, String name, Collection<String> known, String otherwise) {
-    // Comparing takes time, so it counts towards the size, and long names are not compared.
-    spend(place, known.size());
-    var nearest =
-        name.length() > QUOTED_MAX
-            ? null
-            : Suggestion.nearest(
-                LetterCase.lower(name),
-                known.stream().filter(each -> each.length() <= QUOTED_MAX).limit(1000).toList());
+  String advice(String name, Collection<String> known, String otherwise) {
+    // Comparing names is slow, so only the first few short ones get a suggestion.
+    if (++suggestions > SUGGESTIONS_MAX || name.length() > QUOTED_MAX) {
+      return otherwise;
+    }
+    var candidates = known.stream().filter(each -> each.length() <= QUOTED_MAX).limit(1000);
+    var nearest = Suggestion.nearest(LetterCase.lower(name), candidates.toList());
     return nearest == null ? otherwise : "did you mean " + quoted(nearest) + "?";
   }
 }

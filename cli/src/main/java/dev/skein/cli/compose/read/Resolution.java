@@ -90,8 +90,7 @@ final class Resolution {
     for (var name : reading.options.services()) {
       if (!services.containsKey(name)) {
         var advice =
-            reading.advice(
-                root.place(), name, services.keySet(), "see \"skein stack config --services\"");
+            reading.advice(name, services.keySet(), "see \"skein stack config --services\"");
         reading.error(root.place(), "", "has no service " + Reading.quoted(name) + ": " + advice);
       }
       items(child(services.get(name), "profiles")).forEach(profile -> active.add(text(profile)));

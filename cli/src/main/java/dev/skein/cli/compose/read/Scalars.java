@@ -60,7 +60,7 @@ final class Scalars {
         case INTEGER -> Long.toString(Long.parseLong(brief));
         case COUNT -> count(brief);
         case SOME -> brief.equalsIgnoreCase("all") || brief.equals("-1") ? "-1" : count(brief);
-        case NUMBER -> decimal(required(isNumber(brief) && !brief.startsWith("-"), brief));
+        case NUMBER -> number(brief);
         case BYTES -> brief.equals("-1") ? brief : Long.toString(Quantity.bytes(brief));
         case DURATION -> GoDuration.format(GoDuration.parse(brief));
         case MODE -> mode(Integer.parseInt(brief.replace("0o", ""), 8));
@@ -146,6 +146,11 @@ final class Scalars {
   private static String count(String text) {
     var count = Long.parseLong(text);
     return required(count >= 0, Long.toString(count));
+  }
+
+  private static String number(String text) {
+    var number = decimal(required(isNumber(text), text));
+    return required(isNumber(number) && !number.startsWith("-"), number);
   }
 
   private static String mode(int bits) {

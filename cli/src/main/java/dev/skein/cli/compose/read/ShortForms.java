@@ -73,8 +73,8 @@ final class ShortForms {
     };
   }
 
-  /// Splits a command as `docker stack deploy` does, so that both clients give the same spec.
-  /// Unlike in a shell, a backslash between double quotes escapes every character.
+  /// Splits a command as Docker's programs do, so that all clients give the same spec. Unlike in a
+  /// shell, a backslash between double quotes escapes every character, and `\n` is a newline.
   private static List<String> words(String text) {
     var words = new ArrayList<String>();
     var at = 0;
@@ -89,7 +89,8 @@ final class ShortForms {
         for (; at < text.length() && (quote != 0 || !isBlank(text.charAt(at))); at++) {
           var c = text.charAt(at);
           if (c == '\\' && quote != '\'' && at + 1 < text.length()) {
-            word.append(text.charAt(++at));
+            var escaped = text.charAt(++at);
+            word.append(escaped == 'n' ? '\n' : escaped == 't' ? '\t' : escaped);
           } else if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
             quote = quote == 0 ? c : 0;
           } else {

@@ -34,7 +34,7 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 
 /// Turns the YAML of one file into checked values in their long forms. A value with an error is
 /// left out, and so is an item of a list with any error in it.
-final class FileReader {
+final class DocumentReader {
   /// Says in a printed file that a bind's absolute source was written as a relative path.
   static final String PRINTED_RELATIVE = "x-relative";
 
@@ -53,7 +53,7 @@ final class FileReader {
   private final Map<String, String> variables;
 
   /// @param directory the base of relative paths
-  FileReader(Reading reading, String file, Path directory, Map<String, String> variables) {
+  DocumentReader(Reading reading, String file, Path directory, Map<String, String> variables) {
     this.reading = reading;
     this.file = file;
     this.directory = directory;
@@ -75,8 +75,8 @@ final class FileReader {
     if (tag.equals("!reset")) {
       return reading.replacing(new Empty(place));
     }
-    if (tag.startsWith("!") && !tag.equals("!override")) {
-      reading.warn(place, key, "YAML reads " + tag + " as a tag: put the value in quotes");
+    if (tag.startsWith("!") && !tag.equals("!override") && !node.getTag().equals(Tag.ENV_TAG)) {
+      reading.warn(place, key, "YAML drops a first word that begins with !: put it in quotes");
     }
     reading.spend(place, 0);
     var value =
@@ -150,11 +150,9 @@ final class FileReader {
       var isPath = kind == Kind.PATH || (kind == Kind.CONTEXT && !Scalars.isRemote(text));
       return new Scalar(place, isPath ? path(text) : Scalars.checked(type, text));
     } catch (IllegalArgumentException e) {
-      // Where a mapping belongs, the text may be NAME=secret.
-      var what =
-          type.kind() == Kind.MAP || type.name().equals("command")
-              ? "this text"
-              : Reading.quoted(written);
+      var maybeSecret =
+          type.kind() == Kind.MAP || List.of("command", "secret").contains(type.name());
+      var what = maybeSecret ? "this text" : Reading.quoted(written);
       var empty = text.isEmpty() && !written.isEmpty();
       reading.error(place, key, what + (empty ? " is empty: " : " is invalid: ") + e.getMessage());
       return null;
@@ -177,6 +175,10 @@ final class FileReader {
     var index = 0;
     for (var itemNode : node.getValue()) {
       var itemKey = key + "[" + index++ + "]";
+      if (listed && type.item().kind() != Kind.RECORD && itemNode instanceof MappingNode) {
+        reading.error(place(itemNode), itemKey, "write NAME=value, in quotes if it has \": \"");
+        continue;
+      }
       var errors = reading.errors();
       var item = value(itemNode, itemType, itemKey, place(itemNode));
       if (item == null
@@ -212,6 +214,9 @@ final class FileReader {
     } else if (type.name().equals("dependencies")) {
       value = Values.mapping(place, "condition", "service_started", "required", "true");
     }
+    if (!parts[0].equals(parts[0].strip())) {
+      reading.warn(place, key, "the space before = is a part of the name: remove it");
+    }
     if (value != null) {
       map.entries().put(parts[0], entry(parts[0], value, type));
     }
@@ -245,7 +250,7 @@ final class FileReader {
           ? List.of(new Scalar(place, text))
           : items(spent(ShortForms.hosts(text, place)));
     } catch (IllegalArgumentException e) {
-      reading.error(place, key, String.valueOf(e.getMessage()));
+      reading.tolerate(place, key, String.valueOf(e.getMessage()));
       return List.of();
     }
   }
@@ -318,7 +323,7 @@ final class FileReader {
     if (type.name().equals("file")) {
       otherwise = "a service belongs below \"services:\", and an extension begins with x-";
     }
-    var advice = reading.advice(place, name, type.fields().keySet(), otherwise);
+    var advice = reading.advice(name, type.fields().keySet(), otherwise);
     for (var other : List.of(ComposeSchema.SERVICE.child("deploy"), ComposeSchema.SERVICE)) {
       if (advice.equals(otherwise) && other.fields().containsKey(name)) {
         advice =

@@ -15,7 +15,7 @@ final class ComposeFlags {
   static final List<Flag> FLAGS =
       List.of(
           Flag.list("compose-file", 'c', "list", "A Compose file, or - for standard input")
-              .byDefault("compose.yaml and its override file"),
+              .byDefault("the usual names"),
           Flag.list("env-file", "list", "A file with variables").byDefault(".env"),
           Flag.list("profile", "list", "Include the services of a profile"),
           Flag.string("project-directory", "path", "The directory of relative paths and of .env")

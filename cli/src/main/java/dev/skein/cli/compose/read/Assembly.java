@@ -39,15 +39,27 @@ final class Assembly {
   record Source(Path path, String shown, List<Node> documents) {
     /// Parses a text; null after an error.
     static @Nullable Source parse(Reading reading, Path path, String shown, @Nullable String text) {
-      try {
-        return text == null ? null : new Source(path, shown, YamlDocument.parseAll(text));
-      } catch (YamlDocument.InvalidException e) {
-        var message = String.valueOf(e.getMessage());
-        var advice = "; check the indentation, and put a value with special characters in quotes";
-        reading.error(
-            new Place(shown, e.line()), "", message + (message.contains("not YAML") ? advice : ""));
+      if (text == null) {
         return null;
       }
+      try {
+        return new Source(path, shown, YamlDocument.parseAll(text));
+      } catch (YamlDocument.InvalidException e) {
+        var message = String.valueOf(e.getMessage());
+        reading.error(
+            new Place(shown, e.line()),
+            "",
+            message + (message.contains("not YAML") ? "; " + advice(text) : ""));
+        return null;
+      }
+    }
+
+    /// Text that is copied from a web page may have spaces that YAML does not know.
+    private static String advice(String text) {
+      var odd = text.indexOf('\u00a0');
+      return odd < 0
+          ? "check the indentation, and put a value with special characters in quotes"
+          : "replace the no-break space on line " + text.substring(0, odd + 1).lines().count();
     }
 
     /// The last text under a top-level key, as written.

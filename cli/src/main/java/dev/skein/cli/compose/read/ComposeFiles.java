@@ -7,6 +7,7 @@ import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.framework.Failures;
+import dev.skein.cli.yaml.YamlDocument;
 import dev.skein.model.LetterCase;
 import dev.skein.model.TextFile;
 import java.io.IOException;
@@ -207,7 +208,12 @@ public final class ComposeFiles {
       if (written != null && !written.getTag().equals(Tag.NULL)) {
         try {
           var own = normalized(Interpolation.of(written.getValue(), variables::get, _ -> {}));
-          name = own.isEmpty() ? name : own;
+          if (own.isEmpty()) {
+            var place = new Place(source.shown(), YamlDocument.line(written));
+            reading.warn(place, "name", "is ignored: write a name of a-z, 0-9, _ and -");
+          } else {
+            name = own;
+          }
         } catch (IllegalArgumentException e) {
           // The error is reported when the whole file is read.
         }
@@ -217,7 +223,7 @@ public final class ComposeFiles {
       reading.error(
           new Place(sources.getFirst().shown(), 0),
           "name",
-          "the directory's name has no letter or digit: add \"name: NAME\" to the file");
+          "the directory's name has none of a-z and 0-9: add \"name: NAME\" to the file");
     }
     return name;
   }

@@ -331,6 +331,9 @@ final class DocumentReader {
                 + (other.name().equals("deploy") ? "\"deploy:\"" : "a service");
       }
     }
+    if (name.indexOf('\u00a0') >= 0) {
+      advice = "replace its no-break spaces";
+    }
     if (List.of("build", "grant", "bind", "copy", "tmpfs").contains(type.name())) {
       reading.tolerate(place, key, "unknown key: " + advice);
     } else {

@@ -234,6 +234,14 @@ class ComposeFilesTest extends ProjectFolder {
   }
 
   @Test
+  void noBreakSpacesAreNamed() throws IOException {
+    web("user:\u00a0me\ntty: true");
+    assertThat(errors()).singleElement().asString().endsWith("no-break space on line 4");
+    web("\u00a0user: me");
+    assertThat(errors()).singleElement().asString().endsWith("replace its no-break spaces");
+  }
+
+  @Test
   void growthHasLimits() throws IOException {
     web("ports: [1-1024, 1-1025]\nuser: " + "${A:-".repeat(33) + "}".repeat(33));
     assertThat(errors()).hasSize(2);

@@ -48,6 +48,11 @@ case $command in
     fi
     case $command in stack | image)
       cache=${client_cache%.aot}-stack.aot jars=$all_jars flags="$flags $stack_flags"
+      # Without a locale, as in CI, Java finds no file and reads no variable with a character beyond ASCII.
+      case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in C | POSIX)
+        export LC_CTYPE=C.UTF-8 ${LC_ALL:+LC_ALL=C.UTF-8}
+        ;;
+      esac
       ;;
     esac
     ;;

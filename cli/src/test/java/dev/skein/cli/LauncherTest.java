@@ -122,6 +122,16 @@ class LauncherTest {
   }
 
   @Test
+  void aProjectIsReadAsUtf8WithoutALocale() throws Exception {
+    script(jdk.resolve("bin/java"), "echo \"$LC_ALL $LC_CTYPE\"");
+    var none = Map.of("LC_ALL", "", "LC_CTYPE", "", "LANG", "");
+    assertThat(run(checkout.resolve("skein"), none, "stack", "config").output())
+        .isEqualTo(" C.UTF-8\n");
+    assertThat(run(checkout.resolve("skein"), Map.of("LC_ALL", "C"), "stack", "config").output())
+        .isEqualTo("C.UTF-8 C.UTF-8\n");
+  }
+
+  @Test
   void onlyChaosCommandsHaveTheirJar() throws Exception {
     assertThat(run(checkout.resolve("skein"), Map.of(), "chaos", "list").output())
         .endsWith("/chaos-tests/target/skein-chaos.jar dev.skein.cli.Main chaos list\n");

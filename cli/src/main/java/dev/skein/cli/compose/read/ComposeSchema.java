@@ -29,10 +29,11 @@ public final class ComposeSchema {
       contexts = {context}
       ulimit: soft!+:integer hard!+:integer
       grant: source! target uid gid mode+:mode
+      secrets = [grant]
       build: context:context=. dockerfile dockerfile_inline entitlements:[text] args:variables
         provenance:value sbom:value ssh:ssh labels:pairs cache_from:[text] cache_to:[text]
         no_cache:boolean no_cache_filter:texts additional_contexts:contexts pull:boolean
-        extra_hosts:hosts isolation network target secrets:[grant] shm_size:bytes tags:set
+        extra_hosts:hosts isolation network target secrets:secrets shm_size:bytes tags:set
         ulimits:{ulimit} platforms:[text] privileged:boolean
       rate: path rate:bytes
       weight: path weight:count
@@ -96,7 +97,7 @@ public final class ComposeSchema {
         memswap_limit:bytes mem_swappiness:bytes mac_address models:uses network_mode
         networks:attachments oom_kill_disable:boolean oom_score_adj:integer pid pids_limit:integer
         platform ports:[port] privileged:boolean pull_policy pull_refresh_after read_only:boolean
-        restart runtime scale+:count secrets:[grant] security_opt:set shm_size:bytes
+        restart runtime scale+:count secrets:secrets security_opt:set shm_size:bytes
         stdin_open:boolean stop_grace_period+:duration stop_signal storage_opt:options
         sysctls:pairs tmpfs:texts tty:boolean ulimits:{ulimit} use_api_socket:boolean user
         userns_mode uts volumes:[mount] volumes_from:[text] working_dir pre_start:[starter]

@@ -94,8 +94,12 @@ final class Merge {
     var target = text(item, "target");
     return switch (list.item().name()) {
       case "mount", "device" -> target.isEmpty() ? null : target;
-      case "grant" ->
-          (target.isEmpty() ? text(item, "source") : target).replaceFirst("^/(run/secrets/)?", "");
+      case "grant" -> {
+        var path = target.isEmpty() ? text(item, "source") : target;
+        yield path.startsWith("/")
+            ? path
+            : (list.name().equals("secrets") ? "/run/secrets/" : "/") + path;
+      }
       case "env_file" -> text(item, "path");
       case "pool" -> text(item, "subnet");
       case "port" ->

@@ -90,6 +90,19 @@ class ComposeFilesTest extends ProjectFolder {
   }
 
   @Test
+  void aSecretReplacesOnlyTheOneInTheSameFile() throws IOException {
+    web("secrets: [a, {source: a, target: /a}]");
+    write(
+        "compose.override.yml",
+        """
+        services: {web: {secrets: [{source: b, target: /run/secrets/a}]}}
+        secrets: {a: {external: true}, b: {external: true}}
+        """);
+    assertThat(at("services.web.secrets"))
+        .isEqualTo("[{source:b,target:/run/secrets/a},{source:a,target:/a}]");
+  }
+
+  @Test
   void anExtendedServiceKeepsThePathsOfItsFile() throws IOException {
     write(
         "lib/base.yml",

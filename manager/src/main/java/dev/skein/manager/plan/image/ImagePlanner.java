@@ -47,8 +47,7 @@ public final class ImagePlanner implements Planner {
           changes.add(ChangeSets.update(Kinds.IMAGE, after));
         }
       }
-    } else if (!images.isEmpty()
-        && (dirty.stacks() || !dirty.services().isEmpty() || !dirty.nodes().isEmpty())) {
+    } else if (!images.isEmpty() && !(dirty.services().isEmpty() && dirty.nodes().isEmpty())) {
       wakes.add(now.plus(GATHER));
     }
     return new Plan(

@@ -11,6 +11,7 @@ import dev.skein.manager.control.ImageRecordsService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Features;
 import dev.skein.model.Sha256;
+import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.ImageList;
@@ -20,8 +21,11 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
+import dev.skein.state.Watch;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.ServerInterceptors;
@@ -36,7 +40,9 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -267,6 +273,42 @@ class ClusterImageRoutesTest {
               .replace(at, at + random.nextInt(8), parts.get(random.nextInt(parts.size())));
       assertThat(push(damaged.toString(), "web").status()).as("%s", damaged).isIn(200, 400);
     }
+  }
+
+  @Test
+  void aFollowerCatchesUpWithAnEntryThatChangesNothing() throws IOException {
+    var follower = new InMemoryStore(store.state());
+    var nothing = ChangeSets.of(Instant.EPOCH);
+    store.commit(nothing);
+    var watched = new AtomicBoolean();
+    api.node.store =
+        new ClusterStore() {
+          @Override
+          public ClusterState state() {
+            var state = follower.state();
+            if (watched.getAndSet(false)) {
+              follower.commit(nothing);
+            }
+            return state;
+          }
+
+          @Override
+          public Watch watch(Runnable available) {
+            watched.set(true);
+            return follower.watch(available);
+          }
+
+          @Override
+          public CompletableFuture<Long> propose(ChangeSet set) {
+            return store.propose(set);
+          }
+
+          @Override
+          public CompletableFuture<ClusterState> read() {
+            return store.read();
+          }
+        };
+    assertThat(client.get("/skein/v1/images").status()).isEqualTo(200);
   }
 
   @Test

@@ -56,6 +56,9 @@ public final class ClusterImages {
 
   private static final Duration REPLICA_PATIENCE = Duration.ofSeconds(10);
 
+  /// An entry of the log that changes nothing advances the index, but wakes no watch.
+  private static final long LOOK_MILLISECONDS = 100;
+
   private final ControlClient control;
   private final LocalNode node;
   private final InstantSource clock;
@@ -125,10 +128,8 @@ public final class ClusterImages {
     var deadline = Deadline.after(patience.toNanos(), TimeUnit.NANOSECONDS);
     try (var _ = node.watchReplica(changed::release)) {
       var state = replica();
-      while (!passes.test(state)
-          && !deadline.isExpired()
-          && changed.tryAcquire(
-              deadline.timeRemaining(TimeUnit.NANOSECONDS), TimeUnit.NANOSECONDS)) {
+      while (!passes.test(state) && !deadline.isExpired()) {
+        var _ = changed.tryAcquire(LOOK_MILLISECONDS, TimeUnit.MILLISECONDS);
         var _ = changed.drainPermits();
         state = replica();
       }

@@ -39,6 +39,9 @@ final class ImageDocuments {
   private static final int LABELS_KEPT = 64;
   private static final int CHARACTERS_KEPT = 256;
 
+  /// A timestamp must be earlier.
+  private static final Instant YEAR_10000 = Instant.parse("+10000-01-01T00:00:00Z");
+
   private static final List<String> INDEX_TYPES =
       List.of(
           "application/vnd.oci.image.index.v1+json",
@@ -79,7 +82,9 @@ final class ImageDocuments {
     var config = config();
     try {
       var built = Instant.parse(text(config, "created"));
-      image.setBuiltAt(Times.timestamp(built));
+      if (!built.isBefore(Instant.EPOCH) && built.isBefore(YEAR_10000)) {
+        image.setBuiltAt(Times.timestamp(built));
+      }
     } catch (DateTimeException _) {
       // The time is optional.
     }

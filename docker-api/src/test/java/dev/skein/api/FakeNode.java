@@ -4,6 +4,7 @@ import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.NodeSupport;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BundleFile;
 import dev.skein.proto.v1.Capability;
@@ -52,6 +53,16 @@ final class FakeNode implements LocalNode {
   @Override
   public @Nullable Channel local() {
     return local;
+  }
+
+  @Override
+  public NodeImages images() {
+    throw ApiException.unavailable("this node has no containerd");
+  }
+
+  @Override
+  public Path scratchDirectory() {
+    return Path.of(System.getProperty("java.io.tmpdir"));
   }
 
   @Override

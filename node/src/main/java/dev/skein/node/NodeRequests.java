@@ -3,6 +3,7 @@ package dev.skein.node;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.node.certificate.Autolock;
 import dev.skein.node.directory.DaemonFiles;
@@ -22,6 +23,7 @@ import dev.skein.state.Watch;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -99,6 +101,23 @@ final class NodeRequests implements LocalNode {
       throw new IOException("this node's worker is not running");
     }
     worker.transfers().holdings().fetch(blobs);
+  }
+
+  @Override
+  public NodeImages images() {
+    var _ = requireLocal();
+    var present = node.member();
+    var worker = present == null ? null : present.worker();
+    var images = worker == null ? node.standalone().packedImages() : worker.packedImages();
+    if (images == null) {
+      throw ApiException.unavailable("This node is joining or leaving a swarm. Try again.");
+    }
+    return images;
+  }
+
+  @Override
+  public Path scratchDirectory() {
+    return files.root();
   }
 
   @Override

@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.model.RegistryAuths;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
@@ -14,6 +15,7 @@ import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.container.ImageDemand;
 import dev.skein.worker.runtime.container.ImageService;
+import dev.skein.worker.runtime.container.PackedImages;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -86,6 +88,11 @@ public final class StandaloneWorker implements AutoCloseable {
   /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
   public static void forgetMembership(Path directory) throws IOException {
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
+  }
+
+  /// The way for images into and out of this node.
+  public NodeImages packedImages() {
+    return new PackedImages(runtimes.containers());
   }
 
   /// The way to this node's own services.

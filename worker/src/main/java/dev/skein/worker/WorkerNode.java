@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
@@ -27,6 +28,7 @@ import dev.skein.worker.local.LocalServer;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
+import dev.skein.worker.runtime.container.PackedImages;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.TransferConfig;
@@ -175,6 +177,11 @@ public final class WorkerNode implements AutoCloseable {
     services.add(images);
     services.add(new NetworkDoctorService(networks));
     return services;
+  }
+
+  /// The way for images into and out of this node.
+  public NodeImages packedImages() {
+    return new PackedImages(runtimes.containers());
   }
 
   /// The way to this node's own services: its containers, images and volumes.

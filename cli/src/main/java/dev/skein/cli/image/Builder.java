@@ -104,7 +104,8 @@ record Builder(Kind kind, Tool tool) {
   }
 
   /// Builds for one platform, and leaves the image under its tags in the builder.
-  void build(Build build, String platform, Consumer<String> output) throws IOException {
+  void build(Build build, String platform, boolean cached, Consumer<String> output)
+      throws IOException {
     var command = new ArrayList<String>();
     var variables = new HashMap<String, String>();
     if (kind != Kind.DOCKER) {
@@ -120,6 +121,9 @@ record Builder(Kind kind, Tool tool) {
       }
     }
     command.add("--platform=" + platform);
+    if (!cached) {
+      command.add("--no-cache");
+    }
     build.tags().forEach(tag -> command.add("--tag=" + tag));
     var dockerfile = build.dockerfile();
     if (!build.inline().isEmpty()) {

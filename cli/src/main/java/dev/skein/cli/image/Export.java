@@ -8,7 +8,7 @@ import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageArchive;
 import dev.skein.host.oci.PackedImage;
-import dev.skein.host.oci.Spool;
+import dev.skein.host.oci.Spools;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,20 +31,21 @@ final class Export implements Closeable {
   private final Builder builder;
   private final Uploads uploads;
   private final UserCache cache;
-  private final List<Spool> spools = new ArrayList<>();
+  private final Spools spools;
 
   Export(Builder builder, Uploads uploads, UserCache cache) {
     this.builder = builder;
     this.uploads = uploads;
     this.cache = cache;
+    spools = new Spools(builder.tool().scratch());
   }
 
   PackedImage image(String name) throws IOException {
     var task = "exporting " + name;
     var tool = builder.tool();
     if (builder.kind() == Builder.Kind.DOCKER) {
-      spools.add(tool.spool(task, "save", name));
-      return ImageArchive.read(spools.getLast()).getFirst();
+      return ImageArchive.read(spools.written(out -> tool.copy(task, List.of("save", name), out)))
+          .getFirst();
     }
     var layout = tool.workspace().directoryIn(tool.scratch());
     var blobs = Files.createDirectories(layout.resolve("blobs/sha256"));
@@ -130,9 +131,7 @@ final class Export implements Closeable {
   }
 
   @Override
-  public void close() throws IOException {
-    for (var spool : spools) {
-      spool.close();
-    }
+  public void close() {
+    spools.close();
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.cli.image;
 
+import com.google.gson.JsonPrimitive;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.CommandContext;
@@ -68,7 +69,7 @@ public final class ImagePublisher {
         if (made == null) {
           jobs.add(job);
         } else {
-          images.put(build, tagged(made, tags));
+          images.put(build, tagged(made, tags, job.inputs));
         }
       }
       if (!jobs.isEmpty()) {
@@ -95,7 +96,12 @@ public final class ImagePublisher {
   }
 
   private Job job(Build build) throws IOException {
-    var platforms = build.platforms().isEmpty() ? platformsOfNodes() : build.platforms();
+    var platforms =
+        (build.platforms().isEmpty() ? platformsOfNodes() : build.platforms())
+            .stream()
+                .map(name -> name.replace("x86_64", "amd64").replace("aarch64", "arm64"))
+                .distinct()
+                .toList();
     return new Job(
         build, platforms, new BuildInputs(build).digest(platforms, uploads.stored(), cache));
   }
@@ -109,11 +115,7 @@ public final class ImagePublisher {
               Node.getDefaultInstance(),
               node -> {
                 var platform = node.getDescription().getPlatform();
-                var architecture =
-                    platform
-                        .getArchitecture()
-                        .replace("x86_64", "amd64")
-                        .replace("aarch64", "arm64");
+                var architecture = platform.getArchitecture();
                 if (!architecture.isEmpty()) {
                   nodePlatforms.add(platform.getOs() + "/" + architecture);
                 }
@@ -137,10 +139,11 @@ public final class ImagePublisher {
         .orElse(null);
   }
 
-  private StoredImage tagged(StoredImage image, List<String> tags) throws IOException {
+  private StoredImage tagged(StoredImage image, List<String> tags, String inputs)
+      throws IOException {
     return image.getTagsList().containsAll(tags)
         ? image
-        : uploads.commit(image.getDigest(), tags, "");
+        : uploads.commit(image.getDigest(), tags, inputs);
   }
 
   /// The first failure ends the other builds.
@@ -181,13 +184,32 @@ public final class ImagePublisher {
       for (var platform : job.platforms) {
         activity.say(
             "%s: building for %s with %s".formatted(name, platform, builder.tool().name()));
-        builder.build(job.build, platform, line -> activity.show(name + " | " + line));
-        manifests.add(export.image(job.build.tags().getFirst()).manifests().getFirst());
+        manifests.add(run(job.build, platform, builder, export));
       }
       // Files that changed during the build may or may not be in the image.
       var after = new BuildInputs(job.build).digest(job.platforms, uploads.stored(), cache);
       return uploads.push(
           name, PackedImage.of(manifests).withTags(tags), after.equals(job.inputs) ? after : "");
+    }
+  }
+
+  /// Older versions of Buildah and Podman take the layers of another platform from their caches.
+  private PackedImage.Manifest run(Build build, String platform, Builder builder, Export export)
+      throws IOException {
+    var name = build.tags().getFirst();
+    for (var cached = true; ; cached = false) {
+      builder.build(build, platform, cached, line -> activity.show(name + " | " + line));
+      var manifest = export.image(name).manifests().getFirst();
+      var built = manifest.config().json().get("architecture");
+      if (!platform.contains("/") || new JsonPrimitive(platform.split("/", -1)[1]).equals(built)) {
+        return manifest;
+      }
+      if (!cached) {
+        throw new FailureException(
+            ("cannot build %s for %s: the result is for %s. Use a base image for that platform, or"
+                    + " name the platforms in build.platforms")
+                .formatted(name, platform, built));
+      }
     }
   }
 
@@ -203,7 +225,7 @@ public final class ImagePublisher {
     var inputs = files.inputs(cache);
     var made = madeFrom(inputs, tags);
     if (made != null) {
-      return tagged(made, tags);
+      return tagged(made, tags, inputs);
     }
     files.warnings().forEach(activity::warn);
     try (var packed = files.pack(cache.scratch())) {

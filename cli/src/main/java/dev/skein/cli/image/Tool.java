@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.oci.Blob;
-import dev.skein.host.oci.Spool;
 import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.io.Reader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -88,19 +88,15 @@ record Tool(Path program, Map<String, String> environment, Workspace workspace, 
     }
   }
 
-  /// Keeps the output of a command.
-  Spool spool(String task, String... arguments) throws IOException {
+  /// Runs a command, and copies its output.
+  void copy(String task, List<String> arguments, OutputStream out) throws IOException {
     var errors = Files.createTempFile(scratch, "errors", "");
-    var process = workspace.start(process(List.of(arguments)).redirectError(errors.toFile()));
-    return Spool.written(
-        out -> {
-          Blob.copy(process::getInputStream, out);
-          process.onExit().join();
-          try (var output = new InputStreamReader(Files.newInputStream(errors), UTF_8)) {
-            finish(task, process, output, _ -> {});
-          }
-        },
-        scratch);
+    var process = workspace.start(process(arguments).redirectError(errors.toFile()));
+    Blob.copy(process::getInputStream, out);
+    process.onExit().join();
+    try (var output = new InputStreamReader(Files.newInputStream(errors), UTF_8)) {
+      finish(task, process, output, _ -> {});
+    }
   }
 
   private void finish(String task, Process process, Reader output, Consumer<String> lines)

@@ -110,7 +110,10 @@ final class Uploads {
             () ->
                 connected()
                     .post("/skein/v1/images", request.build(), StoredImage.getDefaultInstance()));
-    image.getWarningsList().forEach(activity::warn);
+    // What has known inputs can be made again, and a single node would warn at each deployment.
+    image.getWarningsList().stream()
+        .filter(warning -> inputs.isEmpty() || !warning.endsWith("no other node can keep one"))
+        .forEach(activity::warn);
     return image;
   }
 

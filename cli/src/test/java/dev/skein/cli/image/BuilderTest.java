@@ -78,7 +78,7 @@ class BuilderTest {
         printf '%s\\n' "$*" "$DOCKER_CONTEXT $SKEIN_BUILD_SECRET_1"
         """);
     var lines = new ArrayList<String>();
-    find().build(build(), "linux/arm64", lines::add);
+    find().build(build(), "linux/arm64", true, lines::add);
     assertThat(lines)
         .containsExactly(
             "buildx build --load --platform=linux/arm64 --tag=web:1 --file=/project/Dockerfile"
@@ -94,7 +94,7 @@ class BuilderTest {
         "i=0; while [ $((i += 1)) -le 99 ]; do echo $i; done\n"
             + "printf '\\033[91mbad\\r"
             + "' >&2; exit 7");
-    assertThatThrownBy(() -> find().build(build(), "linux/amd64", _ -> {}))
+    assertThatThrownBy(() -> find().build(build(), "linux/amd64", true, _ -> {}))
         .hasMessageStartingWith(
             "building web:1 for linux/amd64 failed: buildah ended with 7\n  71\n")
         .hasMessageEndingWith("\n  99\n  bad");

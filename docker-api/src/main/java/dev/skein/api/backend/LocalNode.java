@@ -2,6 +2,7 @@ package dev.skein.api.backend;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.host.file.BlobStore;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
@@ -14,6 +15,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Watch;
 import io.grpc.Channel;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +53,12 @@ public interface LocalNode {
   /// Gets those of the blobs that this manager lacks from other nodes, and lets other nodes fetch
   /// blobs from this one.
   void fetchBlobs(List<Blob> blobs) throws IOException, InterruptedException;
+
+  /// The images in this node's containerd. Starts or refuses as [#requireLocal] does.
+  NodeImages images();
+
+  /// A directory on a disk, for temporary files of any size.
+  Path scratchDirectory();
 
   /// Checks this node and its swarm.
   NodeSupport support();

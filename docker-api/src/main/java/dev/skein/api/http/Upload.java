@@ -34,12 +34,14 @@ public final class Upload implements Response.Source {
     this.patience = patience;
   }
 
-  /// Whether a request's body is an upload: the archive of `docker cp` or `docker load`, or a blob.
+  /// Whether a request's body is an upload: the archive of `docker cp`, `load` or `import`, or a
+  /// blob.
   static boolean isOne(HttpRequest head) {
     var path = head.uri().split("\\?", 2)[0];
+    var isImport = path.endsWith("/images/create") && head.uri().matches(".*[?&]fromSrc=-(&.*)?");
     return head.method().equals(HttpMethod.PUT)
         ? path.endsWith("/archive") || path.contains("/skein/v1/blobs/")
-        : head.method().equals(HttpMethod.POST) && path.endsWith("/images/load");
+        : head.method().equals(HttpMethod.POST) && (isImport || path.endsWith("/images/load"));
   }
 
   /// The body of the request that this thread answers, which must be an upload.

@@ -14,7 +14,7 @@ import java.util.List;
 /// The operations of Docker's API that Skein lacks. Each says what is missing.
 final class UnsupportedRoutes {
   private static final String ELSEWHERE =
-      "build with another tool, and push the image to a registry";
+      "build with Docker, Podman or Buildah, and use \"skein image push\"";
   private static final String BUILD = lacks("building images", ELSEWHERE);
   private static final String BUILDKIT = lacks("BuildKit", ELSEWHERE);
   private static final String WEB_SOCKET = lacks("attaching over a WebSocket", "use POST attach");
@@ -25,8 +25,8 @@ final class UnsupportedRoutes {
   private static final String PLUGINS =
       lacks("using plugins", "volumes have the driver local, and logs stay on the nodes");
   private static final String IMAGES =
-      "a Skein node pulls, lists, inspects and removes images; use another tool to make or move"
-          + " them";
+      "Skein neither searches registries nor pushes to them, and shows no image's history. \"skein"
+          + " image push\" copies an image to the cluster";
 
   private UnsupportedRoutes() {}
 

@@ -1,5 +1,6 @@
 package dev.skein.node.member;
 
+import dev.skein.host.oci.NodeImages;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.state.IdSource;
 import dev.skein.worker.StandaloneWorker;
@@ -29,6 +30,12 @@ public final class Standalone {
   public @Nullable Channel local() {
     var running = worker;
     return running == null ? null : running.local();
+  }
+
+  /// Null while the worker does not run.
+  public @Nullable NodeImages packedImages() {
+    var running = worker;
+    return running == null ? null : running.packedImages();
   }
 
   /// Starts the worker if the node has something to look after.

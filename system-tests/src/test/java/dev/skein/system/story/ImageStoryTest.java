@@ -3,6 +3,7 @@ package dev.skein.system.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.dev.SystemCommand;
+import dev.skein.proto.v1.Platform;
 import dev.skein.system.client.Docker;
 import dev.skein.system.client.Scraped;
 import dev.skein.testcluster.Await;
@@ -31,7 +32,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A private image on its way from a locked registry to a worker, and off it again.
+/// A private image on its way from a locked registry to a worker, and off it again. Then images
+/// that come from a builder and from archives.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ImageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(1, 1).withContainers();
@@ -310,5 +312,65 @@ class ImageStoryTest {
             "pull",
             CLUSTER.image());
     assertThat(pull.ok().text()).contains("Downloaded newer image");
+  }
+
+  @Test
+  @Order(8)
+  void onlyWhatHasChangedIsBuiltAndPushed() throws Exception {
+    var project =
+        new BuiltProject(Files.createDirectory(home.resolve("built")), CLUSTER.node("m1"));
+    var first = project.build();
+    assertThat(project.output()).contains("web:1 | STEP", "pushed 2 of 2 layers");
+    assertThat(first.getHoldersList()).containsExactly("m1", "w1");
+    assertThat(docker("m1", "run", "--rm", "--network=none", "web:1")).isEqualTo("first");
+    assertThat(docker("m1", "image", "inspect", "-f", "{{.Config.Healthcheck.Test}}", "web:1"))
+        .contains("true");
+
+    assertThat(project.build().getDigest()).isEqualTo(first.getDigest());
+    assertThat(project.output()).isEmpty();
+    project.write("compose.yaml", "not copied");
+    assertThat(project.build().getDigest()).isEqualTo(first.getDigest());
+    assertThat(project.output()).contains("pushed 0 of 2 layers");
+
+    project.write("text", "second");
+    assertThat(project.build().getDigest()).isNotEqualTo(first.getDigest());
+    assertThat(project.output()).contains("pushed 1 of 2 layers");
+    assertThat(docker("m1", "run", "--rm", "--network=none", "web:1")).isEqualTo("second");
+
+    assertThat(project.build("linux/arm64", "linux/x86_64").getPlatformsList())
+        .extracting(Platform::getArchitecture)
+        .containsExactly("arm64", "amd64");
+    var shipped = project.ship();
+    assertThat(project.output()).contains("pushed 1 of 1 layers");
+    assertThat(project.ship().getDigest()).isEqualTo(shipped.getDigest());
+    assertThat(project.output()).isEmpty();
+  }
+
+  @Test
+  @Order(9)
+  void archivesCarryImagesBetweenTheClusterAndANode() throws Exception {
+    var archive = home.resolve("web.tar").toString();
+    var id = docker("m1", "image", "inspect", "-f", "{{.Id}}", "web:1");
+    manager.ok("image", "tag", "web:1", "copy");
+    manager.ok("image", "save", "-o", archive, "copy");
+    manager.ok("image", "rm", "copy");
+    assertThat(docker("w1", "load", "-i", archive)).isEqualTo("Loaded image: copy:latest");
+    docker("w1", "tag", "copy", "copy:2");
+    assertThat(docker("w1", "run", "--rm", "--network=none", "copy:2")).isEqualTo("second");
+    assertThat(docker("m1", "load", "-i", archive)).isEqualTo("Loaded image: copy:latest");
+    assertThat(docker("m1", "image", "inspect", "-f", "{{.Id}}", "copy")).isEqualTo(id);
+
+    // One image was imported on the worker, and one has its packed layers only at the registry.
+    var files = CLUSTER.sandbox().layer().toString();
+    var imported = docker("w1", "import", "-c", "CMD echo imported", files, "plain:1");
+    assertThat(worker.ok("image", "import", "-c", "CMD echo imported", files, "plain:2"))
+        .isEqualTo(imported);
+    docker("w1", "save", "-o", archive, "plain:1", CLUSTER.image());
+    assertThat(manager.ok("image", "load", "-i", archive))
+        .contains("Loaded image: plain:1", "Loaded image: " + CLUSTER.image());
+    assertThat(docker("m1", "run", "--rm", "--network=none", imported)).isEqualTo("imported");
+
+    assertThat(manager.fails("image", "save", "-o", archive, image)).contains("skein image push");
+    assertThat(new Docker(CLUSTER.node("w1")).fails("load", "-i", files)).contains("image import");
   }
 }

@@ -25,6 +25,11 @@ public interface ImageSource {
     return false;
   }
 
+  /// Whether nobody else can give its layers again, so that the node keeps them packed as well.
+  default boolean isOnlyCopy() {
+    return false;
+  }
+
   /// The source has tried all that it can, so asking it again is of no use.
   final class Exhausted extends IOException {
     public Exhausted(String message) {

@@ -17,6 +17,7 @@ import dev.skein.api.operation.Audit;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.Reply;
+import dev.skein.api.route.image.ImageRoutes;
 import dev.skein.api.route.log.LineFrames;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.api.route.service.TaskRoutes;
@@ -120,12 +121,14 @@ public record ContainerRoutes(
     return Response.json(json);
   }
 
-  private CreatedContainer create(ApiRequest<ContainerConfig> request) throws StatusException {
+  private CreatedContainer create(ApiRequest<ContainerConfig> request)
+      throws StatusException, InterruptedException {
     var platform = request.query("platform");
     if (platform != null && !platform.equals(Host.OS + "/" + Host.ARCHITECTURE)) {
       throw ApiException.badRequest("the platform " + platform + " is not this node's");
     }
     var config = request.body();
+    ImageRoutes.unpackStored(node, config.getImage());
     var id = containers.newId();
     var name = requireNonNullElse(request.query("name"), names.next() + "-" + id.substring(0, 4));
     containers

@@ -3,6 +3,7 @@ package dev.skein.api.route.image;
 import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
+import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
@@ -15,7 +16,9 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
+import dev.skein.host.oci.NodeImages;
 import dev.skein.model.ImageFilter;
+import dev.skein.model.ImageName;
 import dev.skein.proto.v1.ApiError;
 import dev.skein.proto.v1.ImageDetail;
 import dev.skein.proto.v1.ImageInfo;
@@ -63,11 +66,22 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
               "Config"));
 
   public List<Operation<?, ?>> operations() {
+    return Stream.concat(own().stream(), archives().operations().stream()).toList();
+  }
+
+  private ImageArchiveRoutes archives() {
+    return new ImageArchiveRoutes(node, cluster);
+  }
+
+  private List<Operation<?, ?>> own() {
     return List.of(
         operation("GET /images/json?filters", "image.list", VIEW)
             .answers(Reply.list(ImageInfo.class), this::list),
-        operation("POST /images/create?fromImage&tag&platform", "image.create", ADMIN)
-            .answers(Reply.lines(PullLine.class), this::pull),
+        operation(
+                "POST /images/create?fromImage&tag&platform&fromSrc&repo&changes",
+                "image.create",
+                ADMIN)
+            .answers(Reply.lines(PullLine.class), this::create),
         operation("POST /images/prune?filters", "image.prune", ADMIN)
             .answers(ImageRemoval.class, request -> images().prune(query(request))),
         operation("GET /images/{name...}/json", "image.inspect", ADMIN)
@@ -201,6 +215,36 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
     }
   }
 
+  private Response.Body create(ApiRequest<?> request) throws Exception {
+    return request.query("fromSrc") == null
+        ? pull(request)
+        : ImageArchiveRoutes.explained(() -> archives().importFiles(request));
+  }
+
+  /// Unpacks the cluster's image of this name on a manager, unless the node has it under the name.
+  public static void unpackStored(LocalNode node, String ref)
+      throws StatusException, InterruptedException {
+    var state = node.replica();
+    var stored = state == null ? null : StoredImages.find(state, ref);
+    if (stored == null) {
+      return;
+    }
+    var images = ImagesGrpc.newBlockingV2Stub(node.requireLocal());
+    try {
+      if (images.get(ImageRef.newBuilder().setRef(ref).build()).getId().equals(stored.getId())) {
+        return;
+      }
+    } catch (StatusException _) {
+      // The node lacks it, or the pull says what is wrong.
+    }
+    var isId = StoredImages.find(requireNonNull(state), ImageName.parse(ref)) == null;
+    var name = isId ? NodeImages.UNTAGGED + "@" + stored.getId() : ref;
+    var call = images.pull(RegistryRequest.newBuilder().setName(name).build());
+    while (call.hasNext()) {
+      var _ = call.read();
+    }
+  }
+
   /// As with Docker, a failure before the first line is the answer's status, and a later one its
   /// last line.
   private Response.Body pull(ApiRequest<?> request) throws StatusException, InterruptedException {
@@ -244,7 +288,7 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
   private static String pulled(ApiRequest<?> request) {
     var name = request.query("fromImage");
     if (name == null) {
-      throw ApiException.badRequest("fromImage is missing: images come from registries only");
+      throw ApiException.badRequest("fromImage is missing: name the image to pull");
     }
     var platform = request.query("platform");
     var own = Host.OS + "/" + Host.ARCHITECTURE;

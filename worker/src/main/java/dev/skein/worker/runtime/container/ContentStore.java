@@ -5,7 +5,6 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.ReadContentRequest;
@@ -18,9 +17,11 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.BlockingClientCall;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
+import java.io.OutputStream;
 import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -53,20 +54,25 @@ record ContentStore(Containerd containerd) {
 
   /// Reads a small document. Throws [ContainerdException] when it is not there.
   JsonObject read(String digest) throws IOException {
+    var bytes = new ByteArrayOutputStream();
+    copy(digest, bytes);
+    return parse(bytes.toByteArray(), digest);
+  }
+
+  /// Copies a file of any size. Throws [ContainerdException] when it is not there.
+  void copy(String digest, OutputStream out) throws IOException {
     var parts =
         containerd.stream(
             "content.v1.Content/Read",
             ReadContentRequest.newBuilder().setDigest(digest).build(),
             ReadContentResponse.getDefaultInstance());
-    var all = ByteString.EMPTY;
     try {
       while (parts.hasNext()) {
-        all = all.concat(parts.next().getData());
+        parts.next().getData().writeTo(out);
       }
     } catch (StatusRuntimeException e) {
       throw new ContainerdException("Content/Read", e);
     }
-    return parse(all.toByteArray(), digest);
   }
 
   /// @param name for the message when it is no JSON object, or has too many values

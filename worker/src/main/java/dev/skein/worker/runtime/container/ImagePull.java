@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
@@ -29,7 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// One pull of an image: layers come in side by side and are unpacked one on the other. Layers that
-/// other images have brought are not loaded again, and packed ones are not kept.
+/// other images have brought are not loaded again, and packed ones are kept only if the
+/// source has the only copy.
 ///
 /// @param containerd under a lease of the pull's own
 /// @param id of that lease
@@ -52,6 +54,7 @@ record ImagePull(
   private static final Duration RETRY = Duration.ofSeconds(1);
 
   private static final String REFERENCE = "containerd.io/gc.ref.content.0";
+  private static final String LAYER = "containerd.io/gc.ref.content.l.";
   private static final String SNAPSHOT = "containerd.io/gc.ref.snapshot." + Containerd.SNAPSHOTTER;
 
   /// Pulls and unpacks the image, and returns what its name stands for.
@@ -64,27 +67,40 @@ record ImagePull(
     var manifest = path.getLast();
     var config = remote.config(manifest);
     var chain = Manifests.chain(config.json(), name);
-    unpack(Manifests.layers(manifest.json(), name), Manifests.unpacked(config.json(), name), chain);
-    store(config, SNAPSHOT, chain.getLast());
+    var layers = Manifests.layers(manifest.json(), name);
+    unpack(layers, Manifests.unpacked(config.json(), name), chain);
+    store(config, Map.of(SNAPSHOT, chain.getLast()));
+    var labels = new HashMap<String, String>();
+    if (source.isOnlyCopy()) {
+      for (var layer : layers) {
+        // It may have been unpacked for another image.
+        store(layer, Map.of(), offset -> source.layer(RemoteImage.blob(layer), offset));
+        labels.put(LAYER + labels.size(), layer.getDigest());
+      }
+    }
     var referent = config;
     for (var document : path.reversed()) {
-      store(document, REFERENCE, referent.descriptor().getDigest());
+      labels.put(REFERENCE, referent.descriptor().getDigest());
+      store(document, labels);
+      labels.clear();
       referent = document;
     }
     return top.descriptor();
   }
 
-  private void store(RemoteImage.Document document, String label, String referent)
+  private void store(RemoteImage.Document document, Map<String, String> labels) throws IOException {
+    store(
+        document.descriptor(),
+        labels,
+        offset -> document.bytes().substring((int) offset).newInput());
+  }
+
+  private void store(Descriptor file, Map<String, String> labels, ContentStore.Source bytes)
       throws IOException {
     var content = new ContentStore(containerd);
     while (true) {
       try {
-        content.write(
-            document.descriptor(),
-            Map.of(label, referent),
-            false,
-            offset -> document.bytes().substring((int) offset).newInput(),
-            _ -> {});
+        content.write(file, labels, false, bytes, _ -> {});
         return;
       } catch (ContainerdException e) {
         awaitOtherPull(e);

@@ -67,6 +67,19 @@ final class ImageRecords {
     }
   }
 
+  /// Moves a tag to an image. Returns false if the image has gone.
+  boolean tag(Stored image, ImageName tag) throws ContainerdException {
+    var target = stored(image.names.getFirst());
+    if (target != null) {
+      put(tag, target);
+    }
+    return target != null;
+  }
+
+  ContentStore content() {
+    return new ContentStore(containerd);
+  }
+
   private void put(ImageName name, Descriptor target) throws ContainerdException {
     var image = dev.skein.containerd.Image.newBuilder().setName(name.toString()).setTarget(target);
     Message request = ImageRequest.newBuilder().setImage(image).build();
@@ -80,8 +93,7 @@ final class ImageRecords {
   JsonObject document(ImageName name, String digest) throws IOException {
     var document = documents.get(digest);
     if (document == null) {
-      var content = new ContentStore(containerd);
-      document = content.read(Manifests.config(manifest(content, name, digest), name).getDigest());
+      document = content().read(Manifests.config(manifest(name, digest), name).getDigest());
       if (documents.size() >= CACHED_MAX) {
         documents.clear();
       }
@@ -92,16 +104,20 @@ final class ImageRecords {
 
   /// The digests of an image's configuration and packed layers.
   List<String> blobs(ImageName name, String digest) throws IOException {
-    var manifest = manifest(new ContentStore(containerd), name, digest);
+    var manifest = manifest(name, digest);
     return Stream.concat(
             Stream.of(Manifests.config(manifest, name)), Manifests.layers(manifest, name).stream())
         .map(Descriptor::getDigest)
         .toList();
   }
 
-  /// The manifest for this machine. A pull keeps only the indexes that lead to it.
-  private static JsonObject manifest(ContentStore content, ImageName name, String digest)
-      throws IOException {
+  private JsonObject manifest(ImageName name, String digest) throws IOException {
+    return content().read(manifestDigest(name, digest));
+  }
+
+  /// Of the manifest for this machine. A pull keeps only the indexes that lead to it.
+  String manifestDigest(ImageName name, String digest) throws IOException {
+    var content = content();
     var top = content.read(digest);
     var missing = new ArrayList<ContainerdException>();
     var search =
@@ -122,7 +138,7 @@ final class ImageRecords {
     if (path == null) {
       throw missing.isEmpty() ? search.mismatch() : missing.getFirst();
     }
-    return path.isEmpty() ? top : content.read(path.getLast());
+    return path.isEmpty() ? digest : path.getLast();
   }
 
   /// The image as its files in containerd tell; null when something of it is missing.

@@ -1,13 +1,11 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.CreateLeaseRequest;
-import dev.skein.host.file.BlobStore;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.Location;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.registry.ImageSource;
 import dev.skein.worker.registry.Registries;
-import dev.skein.worker.transfer.LocalImage;
 import dev.skein.worker.transfer.PushedImage;
 import dev.skein.worker.transfer.Transfers;
 import java.io.IOException;
@@ -203,15 +201,8 @@ final class ImageStore {
     }
   }
 
-  /// Unpacks and records an image whose blobs are all in a store.
-  ///
-  /// @param name with its digest
-  Image install(ImageName name, BlobStore blobs) throws IOException {
-    return pull(name, new LocalImage(blobs), _ -> {});
-  }
-
-  private Image pull(ImageName name, ImageSource source, Consumer<String> progress)
-      throws IOException {
+  /// Unpacks and records the image that a source has under the name.
+  Image pull(ImageName name, ImageSource source, Consumer<String> progress) throws IOException {
     var lease = "pull-%d-%d".formatted(clock.instant().toEpochMilli(), leases.incrementAndGet());
     containerd.createNamespace();
     containerd.run(

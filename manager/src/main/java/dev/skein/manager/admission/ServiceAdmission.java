@@ -16,6 +16,7 @@ import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ComposeOnly;
+import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
@@ -363,7 +364,9 @@ final class ServiceAdmission {
     if (Jobs.isJob(service)) {
       return rolledBack.clearUpdateStatus().build();
     }
-    return rolledBack.setUpdateStatus(rollbackStarted("manually requested rollback", now)).build();
+    return rolledBack
+        .setUpdateStatus(rollbackStarted(ConvergenceRules.MANUAL_ROLLBACK, now))
+        .build();
   }
 
   private static UpdateStatus.Builder rollbackStarted(String message, Instant now) {

@@ -11,6 +11,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
@@ -22,6 +23,7 @@ import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SlotProgress;
 import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -203,6 +205,19 @@ class ConvergenceTest {
         .startsWith("service rollback paused: ");
     request.setRollback(true);
     assertIs(CONVERGENCE_STATE_CONVERGED);
+  }
+
+  @Test
+  void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange() {
+    var service = world.create(watched(1)).passWorking(ofSeconds(10)).service("web").toBuilder();
+    service
+        .getUpdateStatusBuilder()
+        .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
+        .setMessage("rollback completed: " + ConvergenceRules.MANUAL_ROLLBACK);
+    world.change(ChangeSets.update(service.build()));
+    assertIs(CONVERGENCE_STATE_CONVERGED);
+    request.setObserved(Times.proto(ofSeconds(10)));
+    assertIs(CONVERGENCE_STATE_FAILED);
   }
 
   @Test

@@ -127,6 +127,13 @@ class OperationsTest {
   }
 
   @Test
+  void aLeaderWithoutStacksIsNamedAsTheCause() throws Exception {
+    var answer = client.request("POST", "/skein/v1/stacks/shop/deploy", "{}");
+    assertThat(answer.status()).isEqualTo(501);
+    assertThat(answer.message()).startsWith("the leader runs an older version");
+  }
+
+  @Test
   void aRecordDescribesTheBodyAndNamesWhatWasCreated() throws Exception {
     var created = client.request("POST", "/services/create", SPEC.formatted(""));
     var id = created.json().getAsJsonObject().get("ID").getAsString();

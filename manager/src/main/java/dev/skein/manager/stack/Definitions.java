@@ -90,10 +90,7 @@ final class Definitions {
 
   /// The spec with the running image and its platforms, if that is the same image. A name without a
   /// digest means the running digest of its tag.
-  static ServiceSpec withRunningImage(ServiceSpec spec, @Nullable Service running) {
-    if (running == null) {
-      return spec;
-    }
+  static ServiceSpec withRunningImage(ServiceSpec spec, Service running) {
     var task = running.getSpec().getTaskTemplate();
     var present = task.getContainerSpec().getImage();
     var wanted = spec.getTaskTemplate().getContainerSpec().getImage();

@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
@@ -55,6 +56,7 @@ final class Draft {
   private final StackDefinition.Builder definition = StackDefinition.newBuilder();
   private final List<Change> versions = new ArrayList<>();
   private final List<String> removals = new ArrayList<>();
+  private final List<String> warnings = new ArrayList<>();
   private final List<StackDefinition> earlier;
 
   /// @param stack without revisions if it is new
@@ -120,6 +122,10 @@ final class Draft {
     return versions;
   }
 
+  List<String> warnings() {
+    return warnings;
+  }
+
   /// The services that are pruned.
   List<String> removals() {
     return removals;
@@ -141,7 +147,7 @@ final class Draft {
   private void addNetworks(List<TaskSpec> tasks, StackDefinition running) {
     var listed =
         byName(Kinds.NETWORK, request.getContent().getNetworksList(), NetworkSpec::getName);
-    var networks = new TreeMap<String, NetworkSpec>();
+    var networks = new TreeMap<String, NetworkSpec>(String.CASE_INSENSITIVE_ORDER);
     for (var present : running.getNetworksList()) {
       if (!request.getPrune() || listed.containsKey(present.getName())) {
         networks.put(present.getName(), present);
@@ -163,7 +169,7 @@ final class Draft {
       StackDefinition running,
       Consumer<Config> add) {
     var listed = byName(kind, specs, ConfigSpec::getName);
-    var files = new TreeMap<String, Config>();
+    var files = new TreeMap<String, Config>(String.CASE_INSENSITIVE_ORDER);
     for (var present : Resources.files(running, kind)) {
       if (!request.getPrune() || listed.containsKey(present.getSpec().getName())) {
         files.put(present.getSpec().getName(), present);
@@ -233,9 +239,14 @@ final class Draft {
                     .map(Config::getId)
                     .findFirst()
                     .orElse(""));
-    return given.toBuilder()
-        .setSpec(Definitions.withRunningImage(spec, state.serviceByName(spec.getName())))
-        .build();
+    var running = state.serviceByName(spec.getName());
+    if (running != null) {
+      var kept = new ArrayList<String>();
+      spec = ShippedMounts.kept(running.getSpec(), spec, false, kept);
+      spec = Definitions.withRunningImage(spec, running);
+      kept.forEach(each -> warnings.add("service " + labelled.getName() + ": " + each));
+    }
+    return given.toBuilder().setSpec(spec).build();
   }
 
   /// A rollback needs the order of the services that this request leaves alone, too.

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -177,6 +178,11 @@ final class Rehearsal {
     var replaced = new HashSet<String>();
     var steps = new ArrayList<ServiceStep>();
     for (var wanted : Stacks.deployed(definition, revision)) {
+      var runtime = Defaults.runtime(wanted.getSpec().getTaskTemplate());
+      if (RuntimeKind.named(runtime).isEmpty()) {
+        problems.add("service " + wanted.getSpec().getName(), "unknown runtime '" + runtime + "'");
+        continue;
+      }
       var step = new ServiceStep(before, stack, wanted, replaced::contains, scratch.now());
       if (step.replacesTasks()) {
         replaced.add(step.spec().getName());
@@ -207,6 +213,11 @@ final class Rehearsal {
       return;
     }
     Resources.requireOwn(Kinds.SERVICE, running, name);
+    if (!running.getSpec().getName().equals(step.spec().getName())) {
+      throw Rejection.invalid(
+          "its name differs from %s only in case: remove that service first",
+          running.getSpec().getName());
+    }
     if (step.action() == ServiceStep.Action.RECREATE) {
       Resources.removeService(scratch, name, step.spec().getName());
     } else if (step.action() == ServiceStep.Action.UPDATE) {

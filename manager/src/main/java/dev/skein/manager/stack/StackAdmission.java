@@ -101,6 +101,7 @@ public final class StackAdmission {
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
     var rehearsal = rehearse(state, changes, StackHistories.begun(stack, revision, now), problems);
+    rehearsal.answer().addAllWarnings(draft.warnings());
     if (isCurrent(state, stack, definition, revision, rehearsal)) {
       return unchanged(stack, rehearsal);
     }
@@ -141,6 +142,9 @@ public final class StackAdmission {
 
   /// Removes the stack with all that belongs to it, unless something outside uses that.
   public Decision remove(ClusterState state, String name) throws Rejection {
+    if (name.isEmpty()) {
+      throw invalid("no stack was named");
+    }
     var scratch = new Scratch(state, now);
     var stack = state.byName(Kinds.STACK, name);
     if (stack != null && stack.getSpec().getName().equals(name)) {
@@ -150,7 +154,7 @@ public final class StackAdmission {
       Resources.removeService(scratch, name, service);
     }
     var warnings = Resources.prune(scratch, name, StackDefinition.getDefaultInstance());
-    if (name.isEmpty() || (scratch.changes().isEmpty() && warnings.isEmpty())) {
+    if (scratch.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
     var answer =

@@ -6,6 +6,7 @@ import static dev.skein.manager.admission.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
@@ -13,11 +14,13 @@ import dev.skein.manager.admission.Specs;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.CallThreads;
+import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.LeadNodeRequest;
@@ -30,6 +33,7 @@ import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
@@ -39,6 +43,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
 import dev.skein.state.StoreException;
 import dev.skein.state.Watch;
 import dev.skein.state.ratis.PeerStatus;
@@ -169,6 +174,32 @@ class ControlServiceTest {
     Objects.requireNonNull(channel).shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
     Objects.requireNonNull(server).shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
     threads.close();
+  }
+
+  @Test
+  void aStackWhoseDataNeedsSeveralChangeSetsBeginsWithTheLast() throws Exception {
+    var cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
+    store.store.commit(
+        ChangeSets.of(NOW, ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build())));
+    var request = DeployStackRequest.newBuilder().setName("shop");
+    request.getContentBuilder().addServicesBuilder().setSpec(Specs.web());
+    for (var name : List.of("a", "b", "c")) {
+      request
+          .getContentBuilder()
+          .addConfigsBuilder()
+          .setName(name)
+          .setData(ByteString.copyFrom(new byte[900 << 10]));
+    }
+    var before = store.state().index();
+    var dryRun = control().deployStack(request.clone().setDryRun(true).build());
+    assertThat(store.state().index()).isEqualTo(before);
+
+    assertThat(control().deployStack(request.build()))
+        .isEqualTo(dryRun.toBuilder().setIndex(before + 3).build());
+    assertThat(control().deployStack(request.build()).getRevision()).isEqualTo(1);
+    assertThat(store.state().index()).isEqualTo(before + 3);
+    control().removeStack(StackRequest.newBuilder().setName("shop").build());
+    assertThat(store.state().objects(Kinds.STACK_DEFINITION).values()).isEmpty();
   }
 
   @Test

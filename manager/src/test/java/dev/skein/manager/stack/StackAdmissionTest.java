@@ -41,6 +41,7 @@ class StackAdmissionTest extends StackWorld {
     depend("waiter", "one", DEPENDENCY_CONDITION_COMPLETED);
     entry("lonely").addDependsOnBuilder().setService("nobody");
     spec("bad name");
+    spec("odd").getTaskTemplateBuilder().setRuntime("plugin");
     file.getContentBuilder().addConfigsBuilder().setName("empty");
 
     assertThatThrownBy(this::dryRun)
@@ -54,6 +55,7 @@ class StackAdmissionTest extends StackWorld {
             "service waiter: it waits for one to complete",
             "service lonely: it depends on nobody",
             "service bad name: ",
+            "service odd: unknown runtime 'plugin'",
             "config empty: config data must be larger than 0");
   }
 
@@ -239,7 +241,35 @@ class StackAdmissionTest extends StackWorld {
     world.passWorking(ofSeconds(1));
     assertThat(world.state().objects(Kinds.SECRET).values()).isEmpty();
     assertThatThrownBy(() -> admission().remove(world.state(), ""))
-        .hasMessageContaining("not found");
+        .hasMessage("no stack was named");
     assertThatThrownBy(() -> rollBack(0)).hasMessage("stack shop not found");
+  }
+
+  @Test
+  void namesThatDifferOnlyInCaseAreOneName() throws Exception {
+    entry("web");
+    secret("old");
+    deployed();
+    file.getContentBuilder().getSecretsBuilder(0).setName("KEY");
+    deployed();
+    assertThat(Stacks.members(world.state(), Kinds.SECRET, "shop")).containsOnlyKeys("KEY");
+
+    spec("web").setName("WEB");
+    file.setPrune(true);
+    assertThatThrownBy(this::dryRun).hasMessageContaining("differs from web only in case");
+  }
+
+  @Test
+  void aBindOfAnotherClientStaysWithAWarningAndIsNoChange() throws Exception {
+    spec("web").getTaskTemplateBuilder().clearRuntime().getContainerSpecBuilder().setImage("web:1");
+    var mount = container("web").addMountsBuilder().setSource("/home/ada/site").setTarget("/site");
+    deployed();
+    mount.setType(MountType.MOUNT_TYPE_IMAGE).setSource("site" + DIGEST);
+    spec("web").putShippedFrom("/site", "/home/ada/site");
+    assertThat(dryRun().changes()).isEmpty();
+    assertThat(dryRun().answer().getWarningsList())
+        .singleElement()
+        .asString()
+        .contains("/site stays a bind");
   }
 }

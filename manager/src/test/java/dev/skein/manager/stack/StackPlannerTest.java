@@ -24,6 +24,7 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.StackServiceStatus;
 import dev.skein.state.Kinds;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class StackPlannerTest extends StackWorld {
@@ -343,5 +344,23 @@ class StackPlannerTest extends StackWorld {
     world.passWorking(ofMinutes(2));
     assertThat(world.state().objects(Kinds.STACK_DEFINITION).size()).isEqualTo(11);
     assertThat(world.state().objects(Kinds.SECRET).size()).isEqualTo(11);
+  }
+
+  @Test
+  void aServiceThatIsNotRestartedIsDoneWhenItCompletes() throws Exception {
+    spec("init")
+        .getTaskTemplateBuilder()
+        .getRestartPolicyBuilder()
+        .setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    depend("web", "init", DEPENDENCY_CONDITION_COMPLETED);
+    for (var version : List.of("A=1", "A=2")) {
+      container("init").addEnv(version);
+      deploy();
+      world.passWorking(ofSeconds(3));
+      assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+      world.complete(task("init"));
+      finish();
+      assertThat(dryRun().changes()).isEmpty();
+    }
   }
 }

@@ -41,8 +41,9 @@ public sealed interface Endpoint {
   /// @param host name or address, without brackets
   /// @param port 0 for ssh's default
   /// @param socket empty for the default on that machine
+  /// @param program `skein` or `docker`, which runs there
   /// @param prompts whether ssh may ask the user
-  record Ssh(String user, String host, int port, String socket, boolean prompts)
+  record Ssh(String user, String host, int port, String socket, String program, boolean prompts)
       implements Endpoint {
 
     /// Names can't pass for options, or command the shell of a `ProxyCommand`.
@@ -73,12 +74,18 @@ public sealed interface Endpoint {
           Objects.toString(parts.group(2), parts.group(3)),
           port,
           socket.equals("/") ? "" : socket,
+          "skein",
           true);
     }
 
     /// The same, for a command that must not ask or wait.
     public Ssh withoutPrompts() {
-      return new Ssh(user, host, port, socket, false);
+      return new Ssh(user, host, port, socket, program, false);
+    }
+
+    /// The same machine as Docker's client reaches it.
+    public Ssh toDocker() {
+      return new Ssh(user, host, port, socket, "docker", prompts);
     }
 
     @Override

@@ -86,7 +86,8 @@ public final class SshChannel implements Closeable {
     }
     // The other machine's shell reads the command. A socket's path has no quotes.
     String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
-    words.addAll(List.of("--", endpoint.host(), "skein " + host + "system dial-stdio"));
+    words.addAll(
+        List.of("--", endpoint.host(), endpoint.program() + " " + host + "system dial-stdio"));
     return words;
   }
 
@@ -183,7 +184,7 @@ public final class SshChannel implements Closeable {
         switch (ssh.exitValue()) {
           case 2 -> "Is Skein on that machine older than this client?";
           case 125 -> "No daemon answers this user on that machine.";
-          case 126, 127 -> "That machine has no program skein in this user's PATH.";
+          case 126, 127 -> "This user's PATH there has no program " + endpoint.program() + ".";
           default -> null;
         };
     if (advice != null) {

@@ -128,7 +128,12 @@ public final class CommandContext {
         ContextStore.DEFAULT,
         "SKEIN_HOST, the local cluster or your own daemon",
         UsageException.unless(() -> Endpoint.of(host, environment, root)),
-        UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, environment)));
+        givenTls());
+  }
+
+  /// As [#tls], but only from the options and variables.
+  public @Nullable TlsFiles givenTls() {
+    return UsageException.unless(() -> TlsFiles.of(tlsCa, tlsCert, tlsKey, environment));
   }
 
   /// Null if the default context applies.

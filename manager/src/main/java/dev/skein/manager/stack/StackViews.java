@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackHistory;
 import dev.skein.proto.v1.StackList;
@@ -50,6 +51,12 @@ public final class StackViews {
             .addAllServices(revision.getServicesList())
             .setFailedTaskId(revision.getFailedTaskId())
             .setRollbackRevision(revision.getRollbackRevision());
+    for (var service : Stacks.definition(state, revision).getServicesList()) {
+      if (service.getDependsOnCount() > 0) {
+        var name = ServiceSpec.newBuilder().setName(service.getSpec().getName());
+        status.addOrder(service.toBuilder().setSpec(name));
+      }
+    }
     switch (revision.getState()) {
       case DEPLOYMENT_STATE_DEPLOYING ->
           status.addAllServices(new Deployment(state, stack, now).statuses());

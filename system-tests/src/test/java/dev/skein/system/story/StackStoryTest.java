@@ -9,6 +9,7 @@ import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Networks;
 import dev.skein.system.client.Docker;
+import dev.skein.system.client.DockerSwarm;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
@@ -276,6 +277,26 @@ final class StackStoryTest {
 
   @Test
   @Order(8)
+  void theExportsOfThisClusterAndOfASwarmReplaceNoTask() throws Exception {
+    try (var swarm = new DockerSwarm(directory.resolve("swarm"))) {
+      var other = swarm.init(Map.of("IMAGE", image(), "STACKS", FILES.toString()));
+      other.ok(words("secret create token ?", file("password.txt")));
+      other.ok(words("config create rules ?", file("forward.sh")));
+      for (var stack : STACKS) {
+        other.ok(words("stack deploy --resolve-image never -c ? ?", file(stack + ".yml"), stack));
+        for (var from : List.of("", swarm.socket())) {
+          var export = skein().run("stack", "export", "--from", from, stack).ok();
+          assertThat(export.err()).doesNotContain("can't say", "replaces");
+          var file = Files.writeString(directory.resolve("export.yml"), export.out());
+          var diff = skein().ok("stack", "diff", "-c", file.toString());
+          assertThat(diff).as(export.out()).doesNotContain("+ create", "replaces ");
+        }
+      }
+    }
+  }
+
+  @Test
+  @Order(9)
   void aChangedFileUpdatesItsServicesAndPrunesOthers() throws Exception {
     docker.ok(
         words(
@@ -291,7 +312,7 @@ final class StackStoryTest {
   }
 
   @Test
-  @Order(9)
+  @Order(10)
   void aServiceMovesToAnotherNetwork() throws Exception {
     var skein = skein();
     skein.ok(
@@ -314,7 +335,7 @@ final class StackStoryTest {
   }
 
   @Test
-  @Order(10)
+  @Order(11)
   void aStackThatIsRemovedAndDeployedAtOnceKeepsItsData() throws Exception {
     docker.ok(words("stack rm database"));
     deploy("database");
@@ -322,7 +343,7 @@ final class StackStoryTest {
   }
 
   @Test
-  @Order(11)
+  @Order(12)
   void removedStacksLeaveNothingButVolumesAndWhatWasExternal() throws Exception {
     docker.ok(words("stack rm " + String.join(" ", STACKS.reversed())));
     assertThat(skein().ok(words("network prune -f")).lines())

@@ -15,6 +15,7 @@ public final class StackCommands {
             new Entry("deploy", List.of("up"), "Build and deploy a project", StackDeploy::deploy),
             new Entry("diff", "Show what a deployment would change", StackDeploy::diff),
             new Entry("config", "Print a project as Skein reads it", StackConfig::leaf),
+            new Entry("export", "Print a running stack as a Compose file", StackExport::leaf),
             new Entry("ls", List.of("list"), "List stacks", StackListings::stacks),
             new Entry("services", "List the services of a stack", StackListings::services),
             new Entry("ps", "List the tasks of a stack", StackListings::tasks),

@@ -14,11 +14,16 @@ import java.util.regex.Pattern;
 ///     [Shipment]'s tag
 public record Conversion(StackContent content, List<Build> builds, List<Shipment> shipments) {
   /// Stands between a service's name and the number of a step of its `pre_start`.
-  static final String HOOK = "-pre-";
+  public static final String HOOK = "-pre-";
 
   /// Converts a project. The result is incomplete if `problems` then has errors.
   public static Conversion of(Project project, String stack, Problems problems) {
     return new Converter(project, stack, problems).convert();
+  }
+
+  /// How the name of the image or volume for a path of the project ends.
+  public static String shippedName(String relative) {
+    return RelativeBinds.name(relative);
   }
 
   /// The name in the cluster of a service of the file. Such names have no dots.

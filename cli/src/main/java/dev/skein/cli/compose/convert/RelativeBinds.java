@@ -122,7 +122,7 @@ final class RelativeBinds {
 
   /// The same wherever the project lies. The digest tells `a/b` from `a-b`, and from a named
   /// volume.
-  private static String name(String relative) {
+  static String name(String relative) {
     var slug = Namespace.slug(relative, "project");
     var digest = UUID.nameUUIDFromBytes(relative.getBytes(UTF_8)).toString().substring(0, 8);
     return slug.substring(0, Math.min(slug.length(), NAME_CHARACTERS)) + "-" + digest;

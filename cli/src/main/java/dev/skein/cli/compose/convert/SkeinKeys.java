@@ -48,6 +48,7 @@ final class SkeinKeys {
         service
             .get(KEY)
             .allowing(
+                "aliases",
                 "autoscale",
                 "budget",
                 "canary",
@@ -94,6 +95,7 @@ final class SkeinKeys {
         .get("placement_strategy")
         .choice(PlacementStrategy.values())
         .ifPresent(task.getPlacementBuilder()::setStrategy);
+    given.get("aliases").items().forEach(alias -> spec.addAliases(alias.text()));
     spec.setVolumeRoaming(given.get("volume_roaming").isTrue());
     given.get("ports").items().forEach(port -> portOptions(port, spec.getEndpointSpecBuilder()));
     if (given.get("health_http").isSet() && given.get("health_tcp").isSet()) {

@@ -57,9 +57,13 @@ public final class ProjectPrinter {
 
   /// As [#json], in YAML.
   public static String yaml(Project project, boolean interpolated) {
+    return yaml(new ProjectPrinter(false, interpolated).tree(project.root(), ComposeSchema.FILE));
+  }
+
+  /// A tree in YAML, with its texts as they are.
+  public static String yaml(JsonElement tree) {
     var out = new StringBuilder();
-    write(
-        new ProjectPrinter(false, interpolated).tree(project.root(), ComposeSchema.FILE), "", out);
+    write(tree, "", out);
     return out.toString();
   }
 
@@ -167,7 +171,12 @@ public final class ProjectPrinter {
   /// Writes a collection as a block whose first line is indented already.
   private static void write(JsonElement value, String indent, StringBuilder out) {
     var margin = "";
-    if (!isBlock(value)) {
+    if (value instanceof JsonPrimitive text && isLiteral(text.getAsString())) {
+      out.append("|\n");
+      text.getAsString()
+          .lines()
+          .forEach(line -> out.append(line.isEmpty() ? "" : indent).append(line).append('\n'));
+    } else if (!isBlock(value)) {
       var isText = value instanceof JsonPrimitive primitive && primitive.isString();
       out.append(isText ? scalar(value.getAsString()) : Json.write(value)).append('\n');
     } else if (value instanceof JsonArray array) {
@@ -184,6 +193,11 @@ public final class ProjectPrinter {
         margin = indent;
       }
     }
+  }
+
+  /// Whether a text, such as a config's content, can stand as its own lines.
+  private static boolean isLiteral(String text) {
+    return text.matches("[!-~][\\t\\n -~]*+") && text.endsWith("\n") && !text.endsWith("\n\n");
   }
 
   private static boolean isBlock(JsonElement value) {

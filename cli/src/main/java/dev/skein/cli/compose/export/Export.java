@@ -1,0 +1,162 @@
+package dev.skein.cli.compose.export;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.gson.JsonElement;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.compose.convert.Conversion;
+import dev.skein.cli.compose.read.ProjectPrinter;
+import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.StackService;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/// Writes one stack as a Compose file.
+public final class Export {
+
+  private static final Pattern STEP = Pattern.compile("(.*)" + Conversion.HOOK + "([0-9]{1,9})");
+
+  private final String stack;
+  private final List<String> warnings = new ArrayList<>();
+  private final Declarations declared;
+
+  /// The specs of the services by their names.
+  private final Map<String, Fields> specs = new TreeMap<>();
+
+  /// @param client leads to a manager of Skein or of Docker Swarm
+  /// @param services the stack's, as the API lists them
+  public Export(String stack, EngineClient client, List<JsonElement> services) {
+    this.stack = stack;
+    declared = new Declarations(stack, client, warnings);
+    for (var service : services) {
+      var spec = new Fields(service.getAsJsonObject()).at("Spec");
+      specs.put(spec.text("Name"), spec);
+    }
+  }
+
+  /// What the file does not say, once it is written.
+  public List<String> warnings() {
+    return warnings.stream().distinct().toList();
+  }
+
+  /// The file. Call it once.
+  ///
+  /// @param order the services' names and dependencies, as far as they are known
+  public String yaml(List<StackService> order) throws IOException {
+    var steps = takeSteps();
+    var keys = new LinkedHashMap<String, String>();
+    specs.forEach((name, spec) -> keys.put(name, key(name, spec)));
+    var services = new Block();
+    for (var each : keys.entrySet()) {
+      var name = each.getKey();
+      var spec = requireNonNull(specs.get(name));
+      var hooks =
+          steps.getOrDefault(name, Map.of()).values().stream()
+              .map(step -> ContainerFields.step(step, spec))
+              .toList();
+      var service = service(each.getValue(), spec).put("pre_start", hooks);
+      for (var known : order) {
+        if (known.getSpec().getName().equals(name)) {
+          service.put("depends_on", dependencies(known.getDependsOnList(), keys));
+        }
+      }
+      services.set(each.getValue(), service);
+      declared.warnOfLeftovers("service " + name, spec);
+    }
+    var file = new Block();
+    if (stack.matches("[a-z0-9][a-z0-9_-]*")) {
+      file.put("name", stack);
+    } else {
+      warnings.add(
+          "a project can't be named %1$s: deploy it with `skein stack deploy %1$s`"
+              .formatted(stack));
+    }
+    declared.addTo(file.set("services", services));
+    return ProjectPrinter.yaml(file.json());
+  }
+
+  /// Removes the jobs of `pre_start` from the services. They have no alias of their own.
+  private Map<String, Map<Integer, Fields>> takeSteps() {
+    var steps = new TreeMap<String, Map<Integer, Fields>>();
+    for (var each : new TreeMap<>(specs).entrySet()) {
+      var name = STEP.matcher(each.getKey());
+      var mode = each.getValue().at("Mode");
+      if (name.matches()
+          && specs.containsKey(name.group(1))
+          && (mode.has("ReplicatedJob") || mode.has("GlobalJob"))
+          && aliases(each.getValue()).isEmpty()) {
+        steps
+            .computeIfAbsent(name.group(1), _ -> new TreeMap<>())
+            .put(Integer.valueOf(name.group(2)), each.getValue());
+        specs.remove(each.getKey());
+      }
+    }
+    return steps;
+  }
+
+  private static List<String> aliases(Fields spec) {
+    return spec.at("TaskTemplate").each("Networks").stream()
+        .flatMap(network -> network.copy().texts("Aliases").stream())
+        .toList();
+  }
+
+  /// Only its alias keeps the dots of a service's key.
+  private String key(String name, Fields spec) {
+    if (!name.startsWith(stack + "_")) {
+      warnings.add(
+          "service %s lacks the stack's prefix, so the file deploys another".formatted(name));
+      return name;
+    }
+    return aliases(spec).reversed().stream()
+        .filter(alias -> Conversion.serviceName(stack, alias).equals(name))
+        .findFirst()
+        .orElse(declared.shortName(name));
+  }
+
+  private Block service(String key, Fields spec) throws IOException {
+    var task = spec.at("TaskTemplate");
+    var container = task.at("ContainerSpec");
+    var service = new Block();
+    var own = new Block();
+    var image = container.text("Image");
+    var runtime = task.without("Runtime", RuntimeKind.DEFAULT.id()).text("Runtime");
+    // With the key `runtime`, a service is in no default network.
+    var byImage =
+        !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);
+    own.put("runtime", byImage ? "" : runtime);
+    service.put("image", own.isEmpty() ? image : "");
+    var checked = container.at("Healthcheck").has("Test");
+    ContainerFields.map(container, service, own);
+    service.put("labels", declared.labels(container));
+    NetworkFields.map(key, spec, service, own, declared);
+    MountFields.map(spec, service, declared);
+    service.put("secrets", declared.secrets(container)).put("configs", declared.configs(container));
+    DeployFields.map(spec, checked, service, own, declared.labels(spec));
+    return service.put("x-skein", own);
+  }
+
+  private static Block dependencies(List<Dependency> all, Map<String, String> keys) {
+    var dependencies = new Block();
+    for (var dependency : all) {
+      var key = keys.get(dependency.getService());
+      if (key != null) {
+        var condition =
+            switch (dependency.getCondition()) {
+              case DEPENDENCY_CONDITION_HEALTHY -> "service_healthy";
+              case DEPENDENCY_CONDITION_COMPLETED -> "service_completed_successfully";
+              default -> "service_started";
+            };
+        var block = new Block().put("condition", condition).put("restart", dependency.getRestart());
+        dependencies.set(key, dependency.getOptional() ? block.set("required", false) : block);
+      }
+    }
+    return dependencies;
+  }
+}

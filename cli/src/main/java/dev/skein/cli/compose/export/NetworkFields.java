@@ -1,0 +1,90 @@
+package dev.skein.cli.compose.export;
+
+import dev.skein.model.Networks;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/// Writes how a service joins networks and publishes ports.
+final class NetworkFields {
+
+  private NetworkFields() {}
+
+  /// @param key the service's name in the file, which is its alias by itself
+  /// @param own the service's `x-skein`
+  static void map(String key, Fields spec, Block service, Block own, Declarations declared)
+      throws IOException {
+    var options = new ArrayList<Block>();
+    var ports =
+        spec.at("EndpointSpec").each("Ports").stream().map(port -> port(port, options)).toList();
+    service.put("ports", ports);
+    own.put("ports", options).put("aliases", spec.take("Aliases"));
+
+    // Older clients of Docker's wrote the networks beside the template.
+    var attachments = new ArrayList<>(spec.at("TaskTemplate").each("Networks"));
+    attachments.addAll(spec.each("Networks"));
+    var networks = new Block();
+    var exact = !attachments.isEmpty() || own.json().has("runtime");
+    if (!exact) {
+      service.put("network_mode", Networks.BRIDGE);
+    }
+    for (var attachment : attachments) {
+      var network = declared.fetch("/networks", attachment.text("Target"));
+      var name = network.peek("Name");
+      // With `network_mode`, ports would have no effect.
+      if (Networks.isLocal(name) && attachments.size() == 1 && ports.isEmpty()) {
+        service.put("network_mode", name);
+        return;
+      }
+      var aliases = attachment.texts("Aliases");
+      exact &= aliases.reversed().remove(key) || Networks.isLocal(name);
+      networks.set(
+          declared.network(network),
+          new Block().put("aliases", aliases).put("driver_opts", attachment.take("DriverOpts")));
+    }
+    if (!exact) {
+      declared.warn(
+          "service %s was not made from a file: deploying the file replaces its tasks"
+              .formatted(key));
+    }
+    if (!networks.json().asMap().values().stream().allMatch(Block::isEmpty)) {
+      service.put("networks", networks);
+    } else if (!networks.json().keySet().equals(Set.of("default"))) {
+      service.put("networks", List.copyOf(networks.json().keySet()));
+    }
+  }
+
+  /// @param options gets the port's entry for `x-skein`, if it needs one
+  private static Object port(Fields port, List<Block> options) {
+    var target = port.number("TargetPort");
+    var published = port.number("PublishedPort");
+    var protocol = port.without("Protocol", "tcp").text("Protocol");
+    var address = port.text("HostAddr");
+    var numbers =
+        new Block().put("target", target).put("published", published).put("protocol", protocol);
+    var given = port.at("Options");
+    var chosen =
+        new Block()
+            .put("proxy_protocol", given.take("ProxyProtocol"))
+            .put("policy", given.take("Policy"))
+            .put("affinity", given.take("Affinity"))
+            .put("app", given.take("App"))
+            .put("max_rate", given.take("MaxRate"))
+            .put("max_connections", given.take("MaxConnections"));
+    if (!chosen.isEmpty()) {
+      var entry = new Block(numbers.json().deepCopy());
+      chosen.json().asMap().forEach(entry::set);
+      options.add(entry);
+    }
+    var mode = port.without("PublishMode", "ingress").text("PublishMode");
+    var name = port.text("Name");
+    if (!(mode + name).isEmpty() || address.contains(":")) {
+      return numbers.put("host_ip", address).put("mode", mode).put("name", name);
+    }
+    var outside = (address.isEmpty() ? "" : address + ":") + (published == 0 ? "" : published);
+    return (outside.isEmpty() ? "" : outside + ":")
+        + target
+        + (protocol.isEmpty() ? "" : "/" + protocol);
+  }
+}

@@ -43,13 +43,14 @@ keep() {
 }
 
 client_cache=$target/client-$hash.aot
+stack_cache=$target/client-$hash-stack.aot
 daemon_cache=$target/daemon-$hash.aot
 manager_cache=$target/daemon-$hash-manager.aot
 
 # A cache also records its jars' times and the JVM, and depends on the flags.
 for cache in "$target"/*.aot*; do
   case $cache in
-    "$client_cache" | "$daemon_cache" | "$manager_cache")
+    "$client_cache" | "$stack_cache" | "$daemon_cache" | "$manager_cache")
       [ -n "$(find "$target/skein-cli.jar" "$target"/lib/*.jar "$here/jvm-flags.sh" "$java" -cnewer "$cache")" ] || continue
       ;;
   esac
@@ -61,6 +62,12 @@ if [ ! -f "$client_cache" ]; then
   "$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.client=true -cp "$client_jars" \
     dev.skein.cli.train.Train >/dev/null 2>&1 || true
   keep "$client_cache"
+fi
+if [ ! -f "$stack_cache" ]; then
+  # shellcheck disable=SC2086 # Flags are words.
+  "$java" "-XX:AOTCacheOutput=$stack_cache.tmp" $client_flags $stack_flags -Dskein.client=true -cp "$all_jars" \
+    dev.skein.cli.train.TrainStack >/dev/null 2>&1 || true
+  keep "$stack_cache"
 fi
 if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ]; }; then
   . "$here/train-daemon.sh"

@@ -130,15 +130,9 @@ public final class Train {
     Path directory = Files.createTempDirectory("skein-train");
     Path socket = directory.resolve("s");
     List<String> failed = new ArrayList<>();
-    try (CannedDaemon daemon = new CannedDaemon(socket, Train::answer);
-        PrintStream sink =
-            new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
+    try (CannedDaemon daemon = new CannedDaemon(socket, Train::answer)) {
       for (String command : COMMANDS) {
-        CommandContext context =
-            CommandContext.real(
-                sink, sink, Map.of("SKEIN_HOST", "unix://" + socket), Interrupts.NONE, true);
-        int code = new Program(context).run(List.of(command.split(" ", -1)));
-        if (code != 0) {
+        if (run(Map.of("SKEIN_HOST", "unix://" + socket), List.of(command.split(" ", -1))) != 0) {
           failed.add(command);
         }
       }
@@ -153,6 +147,14 @@ public final class Train {
     }
     // Last, because it ends the process.
     Main.main(new String[] {"--version"});
+  }
+
+  static int run(Map<String, String> environment, List<String> words) {
+    try (PrintStream sink =
+        new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8)) {
+      return new Program(CommandContext.real(sink, sink, environment, Interrupts.NONE, true))
+          .run(words);
+    }
   }
 
   // The sample task uses the same cache, because many of them may start at once.
@@ -186,7 +188,7 @@ public final class Train {
     }
   }
 
-  private static Answer answer(Request request) {
+  static Answer answer(Request request) {
     String target = request.target();
     int end = target.indexOf('?');
     String path = end < 0 ? target : target.substring(0, end);
@@ -246,7 +248,7 @@ public final class Train {
 
   /// No training command gets a message as JSON: with the classes of protobuf's descriptors in the
   /// cache, every command would start a tenth later.
-  private static Answer binary(Message.Builder message) {
+  static Answer binary(Message.Builder message) {
     return Answer.stream(ProtoJson.BINARY, message.build().toByteArray());
   }
 }

@@ -167,7 +167,7 @@ class StackCommandsTest {
     assertThat(stack("deploy", "-d", "--with-registry-auth", "-s", "db").code()).isZero();
 
     assertThat(skein.requestLines())
-        .containsExactly("GET /distribution/registry.example/db/json", DEPLOY);
+        .containsExactly("GET /distribution/registry.example/db:latest/json", DEPLOY);
     assertThat(skein.body(DEPLOY))
         .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
         .doesNotContain("hub");

@@ -85,7 +85,7 @@ final class Changes {
 
   private static String shown(String value) {
     return DIGEST
-        .matcher(value.replace("@" + StackImages.UNKNOWN, " (a new build)"))
+        .matcher(value.replace("@" + DeployedImages.UNKNOWN, " (a new build)"))
         .replaceAll("$1");
   }
 

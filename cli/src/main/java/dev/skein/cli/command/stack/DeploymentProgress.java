@@ -16,10 +16,12 @@ import dev.skein.model.LetterCase;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StackStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +39,8 @@ final class DeploymentProgress {
 
   /// Maximum time without an answer from the managers.
   private static final long SILENCE_NANOS_MAX = 60_000_000_000L;
+
+  private static final long PASSING_NANOS = 3_000_000_000L;
 
   private static final int LOG_LINES = 20;
 
@@ -57,6 +61,7 @@ final class DeploymentProgress {
       CommandContext context, Arguments arguments, String stack, DeployStackResponse begun)
       throws IOException {
     begun.getWarningsList().forEach(context::warn);
+    context.err().flush();
     var progress = new DeploymentProgress(context, stack, arguments.is("quiet"));
     try {
       begun.getChangesList().forEach(change -> progress.say(Changes.headline(change)));
@@ -89,6 +94,7 @@ final class DeploymentProgress {
       return ExitCode.SUCCESS;
     }
     explain(end);
+    context.err().flush();
     if (end.getRollbackRevision() == 0) {
       return ExitCode.FAILURE;
     }
@@ -118,6 +124,7 @@ final class DeploymentProgress {
     var target = Stacks.query(stack, "status").with("revision", revision).toString();
     var answeredAt = context.nanoTime();
     var silent = unchanged;
+    var said = new HashMap<String, Said>();
     do {
       var begun = context.nanoTime();
       try {
@@ -125,7 +132,7 @@ final class DeploymentProgress {
         answeredAt = context.nanoTime();
         silent &= status.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
         if (!quiet && !silent) {
-          lines.show(lines(status));
+          lines.show(lines(status, said));
         }
         if (status.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
           return status;
@@ -149,7 +156,11 @@ final class DeploymentProgress {
     } while (true);
   }
 
-  private static Map<String, String> lines(StackStatus status) {
+  /// A service's message, and since when the leader has given it.
+  private record Said(String message, long since) {}
+
+  /// Where lines pile up, the short steps of a task's start are left out.
+  private Map<String, String> lines(StackStatus status, Map<String, Said> said) {
     var width = 1;
     for (var service : status.getServicesList()) {
       width = Math.max(width, service.getName().length());
@@ -157,14 +168,23 @@ final class DeploymentProgress {
     var lines = new LinkedHashMap<String, String>();
     for (var service : status.getServicesList()) {
       var state = LetterCase.lower(service.getState().name().replace("STACK_SERVICE_STATE_", ""));
+      var count =
+          service.getWantedTasks() == 0
+              ? ""
+              : service.getAchievedTasks() + "/" + service.getWantedTasks();
+      var now = context.nanoTime();
+      var last =
+          said.merge(
+              service.getName(),
+              new Said(service.getMessage(), now),
+              (former, next) -> former.message.equals(next.message) ? former : next);
+      var isPassing =
+          !context.terminal()
+              && service.getState() == StackServiceState.STACK_SERVICE_STATE_STARTING
+              && now - last.since < PASSING_NANOS;
       var line =
-          ("%-" + width + "s  %-9s  %d/%d  %s")
-              .formatted(
-                  service.getName(),
-                  state,
-                  service.getAchievedTasks(),
-                  service.getWantedTasks(),
-                  service.getMessage());
+          ("%-" + width + "s  %-9s  %3s  %s")
+              .formatted(service.getName(), state, count, isPassing ? "" : service.getMessage());
       lines.put(service.getName(), line.stripTrailing());
     }
     return lines;

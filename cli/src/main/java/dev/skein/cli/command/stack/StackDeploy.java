@@ -104,7 +104,7 @@ final class StackDeploy {
     }
 
     adviseOnLocalCluster(context, client, request);
-    var images = new StackImages(context, arguments, client, conversion, request);
+    var images = new DeployedImages(context, arguments, client, conversion, request);
     images.resolve();
     if (dryRun) {
       return Changes.preview(

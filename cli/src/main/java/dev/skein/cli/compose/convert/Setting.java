@@ -225,7 +225,12 @@ final class Setting {
   }
 
   /// Says something about the whole project.
-  void note(String message) {
+  void warnOfProject(String message) {
     problems.warn(new Place(place().file(), 0), "", message);
+  }
+
+  /// See [Problems#note].
+  void note(String message) {
+    problems.note(message);
   }
 }

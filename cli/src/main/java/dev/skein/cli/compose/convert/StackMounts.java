@@ -245,7 +245,7 @@ final class StackMounts {
     users.keySet().retainAll(written);
     users.values().removeIf(all -> all.size() < 2 || haveOneNode(all));
     if (!users.isEmpty()) {
-      root.note(
+      root.warnOfProject(
           "services share %s, but each node has its own volumes: on several nodes, give them the same constraint, such as node.hostname==NAME"
               .formatted(RelativeBinds.some(users.keySet())));
     }

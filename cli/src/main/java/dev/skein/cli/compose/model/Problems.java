@@ -1,5 +1,6 @@
 package dev.skein.cli.compose.model;
 
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -8,6 +9,7 @@ import java.util.Set;
 public final class Problems {
   private final Set<String> errors = new LinkedHashSet<>();
   private final Set<String> warnings = new LinkedHashSet<>();
+  private final List<String> notes = new ArrayList<>();
 
   /// Records an error.
   ///
@@ -22,6 +24,11 @@ public final class Problems {
     warnings.add(line(place, key, message));
   }
 
+  /// Records what was made of the project, where the user may expect something else.
+  public void note(String message) {
+    notes.add(message);
+  }
+
   private static String line(Place place, String key, String message) {
     return place + ": " + (key.isEmpty() ? "" : key + ": ") + message;
   }
@@ -32,5 +39,9 @@ public final class Problems {
 
   public List<String> warnings() {
     return List.copyOf(warnings);
+  }
+
+  public List<String> notes() {
+    return List.copyOf(notes);
   }
 }

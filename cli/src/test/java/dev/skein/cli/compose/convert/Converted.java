@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /// A project, converted to the stack `shop`.
 record Converted(Conversion conversion, List<String> errors, List<String> warnings) {
@@ -25,7 +26,10 @@ record Converted(Conversion conversion, List<String> errors, List<String> warnin
   static Converted of(Project project) {
     var problems = new Problems();
     var conversion = Conversion.of(project, "shop", problems);
-    return new Converted(conversion, problems.errors(), problems.warnings());
+    return new Converted(
+        conversion,
+        problems.errors(),
+        Stream.concat(problems.notes().stream(), problems.warnings().stream()).toList());
   }
 
   static Project read(Path directory, String yaml) throws IOException {

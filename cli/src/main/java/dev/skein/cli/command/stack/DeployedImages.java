@@ -17,6 +17,7 @@ import dev.skein.model.TaskImages;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Distribution;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StoredImage;
@@ -35,7 +36,7 @@ import java.util.concurrent.Future;
 
 /// Pins the images of a deployment to digests: those that it builds, those that hold its shipped
 /// files, and those of registries.
-final class StackImages {
+final class DeployedImages {
   /// Stands for the digest of an image that has not been made yet.
   static final String UNKNOWN = "sha256:" + "0".repeat(64);
 
@@ -54,7 +55,7 @@ final class StackImages {
 
   private final Map<String, JsonObject> logins = new HashMap<>();
 
-  StackImages(
+  DeployedImages(
       CommandContext context,
       Arguments arguments,
       EngineClient client,
@@ -116,12 +117,17 @@ final class StackImages {
         names.retainAll(
             deployed().stream()
                 .filter(spec -> !written(spec).equals(running.get(spec.getName())))
-                .map(spec -> spec.getTaskTemplate().getContainerSpec().getImage())
+                .map(DeployedImages::image)
                 .toList());
       }
       default -> {}
     }
     lookUp(names);
+    context.err().flush();
+  }
+
+  private static String image(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getImage();
   }
 
   private static String written(ServiceSpec spec) {
@@ -199,12 +205,28 @@ final class StackImages {
   DeployStackRequest.Builder asTheyWouldBe() throws IOException {
     for (var build : builds) {
       var current = isForced() ? null : publisher.current(build);
-      pins.put(build.tags().getFirst(), current == null ? digest(UNKNOWN) : current);
+      pins.put(build.tags().getFirst(), current == null ? unbuilt(build) : current);
     }
     for (var shipment : shipments) {
       pins.put(shipment.tag(), digest(publisher.digest(shipment)));
     }
     return pinned();
+  }
+
+  /// A new build will be for the platforms of the image that runs.
+  private StoredImage unbuilt(Build build) throws IOException {
+    var users =
+        deployed().stream()
+            .filter(spec -> image(spec).equals(build.tags().getFirst()))
+            .map(ServiceSpec::getName)
+            .toList();
+    return Stacks.services(client, request.getName()).stream()
+        .map(Service::getSpec)
+        .filter(spec -> users.contains(spec.getName()))
+        .map(spec -> spec.getTaskTemplate().getPlacement().getPlatformsList())
+        .map(platforms -> digest(UNKNOWN).toBuilder().addAllPlatforms(platforms).build())
+        .findFirst()
+        .orElse(digest(UNKNOWN));
   }
 
   /// Builds and pushes what the cluster lacks, and returns the request.

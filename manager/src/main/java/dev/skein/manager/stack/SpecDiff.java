@@ -32,7 +32,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Compares two specs field by field. Neither the order of a list whose elements have keys nor a
@@ -55,6 +57,21 @@ final class SpecDiff {
 
   private static final Set<String> UNORDERED =
       Set.of("capability_add", "capability_drop", "hosts", "aliases", "constraints");
+  /// Differences end up in the logs of CI, and many projects keep passwords in variables. This
+  /// finds the paths of such variables, labels and options.
+  private static final Pattern SECRET_KEY =
+      Pattern.compile(
+          "(?i)\\[[^\\[]{0,200}(pass|pwd|secret|token|key|credential|auth|salt|private|dsn)[^\\[]{0,200}]$");
+
+  /// The paths of values that may hold anything.
+  private static final Pattern FREE_TEXT =
+      Pattern.compile("((?<!stack\\.image)]|Command|Args|Test)$");
+
+  /// A password in a URL, or after a word that announces it, as in `--password=x`.
+  private static final Pattern SECRET_TEXT =
+      Pattern.compile(
+          "(?i)://[^/\\s:]{0,200}:[^\\s]{1,200}@|(pass|pwd|secret|token|key|auth)[\\w-]{0,20}[=:\"\\s]");
+
   private static final List<String> SIZES = List.of("B", "KiB", "MiB", "GiB", "TiB");
 
   private final Map<String, String> values = new LinkedHashMap<>();
@@ -76,12 +93,20 @@ final class SpecDiff {
   static FieldChange change(String path, @Nullable String before, @Nullable String after) {
     // The id of a new version is chosen only by the real deployment.
     var isVersion = path.endsWith("].SecretID") || path.endsWith("].ConfigID");
+    var isHidden =
+        SECRET_KEY.matcher(path).find()
+            || (FREE_TEXT.matcher(path).find()
+                && Stream.of(before, after)
+                    .anyMatch(each -> each != null && SECRET_TEXT.matcher(each).find()));
     var change = FieldChange.newBuilder().setPath(path);
     if (before != null) {
-      change.setBefore(isVersion ? "(present version)" : shortened(before, VALUE_CHARACTERS));
+      var shown = isHidden ? "(hidden)" : shortened(before, VALUE_CHARACTERS);
+      change.setBefore(isVersion ? "(present version)" : shown);
     }
     if (after != null) {
-      change.setAfter(isVersion ? "(deployed version)" : shortened(after, VALUE_CHARACTERS));
+      var hidden = before == null ? "(hidden)" : "(hidden, changed)";
+      var shown = isHidden ? hidden : shortened(after, VALUE_CHARACTERS);
+      change.setAfter(isVersion ? "(deployed version)" : shown);
     }
     return change.build();
   }

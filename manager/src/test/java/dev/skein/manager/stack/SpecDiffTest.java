@@ -73,4 +73,28 @@ class SpecDiffTest {
     after.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80).setPublishedPort(81);
     assertThat(lines()).hasSize(3).allMatch(line -> line.length() < 1_100);
   }
+
+  @Test
+  void whatLooksLikeAPasswordIsHidden() {
+    container(before).setImage("auth:1");
+    container(after).setImage("auth:2");
+    container(before).addEnv("DB_PASSWORD=hunter1").addEnv("URL=redis://:hunter1@db");
+    container(after)
+        .addEnv("DB_PASSWORD=hunter2")
+        .addEnv("URL=redis://db")
+        .addEnv("api_key=hunter2");
+    container(after)
+        .addEnv("SITE=https://a.example:8443/x")
+        .addArgs("--requirepass")
+        .addArgs("hunter2");
+
+    assertThat(lines())
+        .containsExactly(
+            "TaskTemplate.ContainerSpec.Args: (hidden) -> (hidden, changed)",
+            "TaskTemplate.ContainerSpec.Env[DB_PASSWORD]: (hidden) -> (hidden, changed)",
+            "TaskTemplate.ContainerSpec.Env[SITE]:  -> https://a.example:8443/x",
+            "TaskTemplate.ContainerSpec.Env[URL]: (hidden) -> (hidden, changed)",
+            "TaskTemplate.ContainerSpec.Env[api_key]:  -> (hidden)",
+            "TaskTemplate.ContainerSpec.Image: auth:1 -> auth:2");
+  }
 }

@@ -98,6 +98,17 @@ final class MemberChecks {
             + " firewall on the way.");
   }
 
+  /// @param problems for each holder of images that was tried, why it does not answer, or ""
+  static List<Finding> transfers(List<String> problems) {
+    var check = "image transfers";
+    var failed = problems.stream().filter(problem -> !problem.isEmpty()).toList();
+    if (failed.isEmpty()) {
+      return problems.isEmpty() ? List.of() : List.of(ok(check, "the holders are reachable"));
+    }
+    var advice = ". If the node works, open this TCP port in every firewall on the way.";
+    return failed.stream().map(problem -> failure(check, problem + advice)).toList();
+  }
+
   /// Compares with the median manager, so that one manager's wrong clock is blamed on it alone.
   static Finding clock(List<ManagerProbe> probes) {
     var differences =

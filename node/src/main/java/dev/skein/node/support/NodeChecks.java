@@ -81,6 +81,9 @@ final class NodeChecks {
       checks.put(
           "image space",
           () -> worker.imageDiskPercent().stream().mapToObj(MachineChecks::imageSpace).toList());
+      if (worker.isConnected()) {
+        checks.put("image transfers", () -> MemberChecks.transfers(worker.transfers().probe()));
+      }
       checks.put("tasks", () -> MachineChecks.tasks(worker.taskWarnings()));
       checks.put("overlay traffic", () -> overlay(worker));
     }

@@ -19,6 +19,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -194,6 +196,34 @@ class PushedTransferTest {
           "it has failed", () -> lab.holderState(blob, bad) == HolderState.HOLDER_STATE_FAILED);
     }
     assertThat(lab.holderState(blob, sound)).isEqualTo(HolderState.HOLDER_STATE_COMPLETE);
+  }
+
+  @Test
+  void aCallerThatSpeaksNoTlsDisturbsNobodyAndTheDoctorFindsAClosedPort() throws IOException {
+    var holder = lab.worker("holder");
+    var node = lab.worker("node");
+    assertThat(node.transfers().probe()).isEmpty();
+    lab.push("web:1", content, holder);
+    try (var plain = new Socket(InetAddress.getLoopbackAddress(), holder.transfers().port())) {
+      plain.getOutputStream().write(content, 0, 100);
+      assertThat(node.transfers().probe()).containsExactly("");
+    }
+
+    holder.transfers().close();
+    assertThat(node.transfers().probe())
+        .singleElement(InstanceOfAssertFactories.STRING)
+        .startsWith("host-holder (127.0.0.1, TCP port %d): ".formatted(holder.transfers().port()));
+  }
+
+  @Test
+  void theRateLimitsWhatANodeSends() throws IOException {
+    var node = lab.worker("node");
+    var blob = lab.push("web:1", content, lab.worker("holder", 0, 500_000));
+    lab.run("web:1", node);
+
+    var start = System.nanoTime();
+    assertThat(read(source(node), blob)).isEqualTo(content);
+    assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(400));
   }
 
   @Test

@@ -150,6 +150,9 @@ final class BlobServer implements AutoCloseable {
       }
     } catch (IOException | InterruptedException e) {
       LOG.debug("the connection from {} ended: {}", socket.getInetAddress(), e.toString());
+    } catch (RuntimeException e) {
+      // Whatever a caller sends must not end the daemon.
+      LOG.warn("the connection from {} failed", socket.getInetAddress(), e);
     } finally {
       deadlines.remove(socket);
     }

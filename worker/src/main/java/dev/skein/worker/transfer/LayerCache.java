@@ -181,6 +181,13 @@ public final class LayerCache {
     return Files.isDirectory(directory);
   }
 
+  /// How full the cache's disk is, from 0 to 100; 0 if nothing was ever kept.
+  public double diskPercent() {
+    var disk = directory.toFile();
+    var used = disk.getTotalSpace() - disk.getFreeSpace();
+    return 100.0 * used / Math.max(1, used + disk.getUsableSpace());
+  }
+
   /// The [#key]s of the complete blobs.
   public List<String> keys() throws IOException {
     var keys = new ArrayList<String>();

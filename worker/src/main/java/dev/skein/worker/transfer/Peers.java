@@ -204,6 +204,16 @@ final class Peers implements AutoCloseable {
     return suspects;
   }
 
+  /// Why there is no connection with a node; "" if there is one.
+  String probe(Peer peer) {
+    try {
+      hangUp(connect(peer).socket);
+      return "";
+    } catch (IOException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
   private Connection connect(Peer peer) throws IOException {
     if (peer.getDown() || peer.getPort() == 0) {
       throw new Failure(peer, peer.getDown() ? "it is down" : "it has not opened the port", false);

@@ -130,19 +130,20 @@ public final class PushedImage implements ImageSource, AutoCloseable {
     private final Map<String, String> reasons = new LinkedHashMap<>();
 
     private long reached = -1;
-    private long reachedAt;
+    private long stuckSince;
 
     Search(Blob blob) {
+      stuckSince = node.now();
       this.blob = blob;
     }
 
     @Override
     public InputStream next(long offset, Peers.@Nullable Failure failure) throws IOException {
-      if (offset > reached) {
-        reached = offset;
-        reachedAt = node.now();
-      }
       if (failure != null) {
+        if (offset > reached) {
+          reached = offset;
+          stuckSince = node.now();
+        }
         failures.merge(failure.peer.getNodeId(), 1, Integer::sum);
         reasons.put(failure.peer.getNodeId(), String.valueOf(failure.getMessage()));
       }
@@ -155,7 +156,7 @@ public final class PushedImage implements ImageSource, AutoCloseable {
           return peers.open(best.get(), Peers.request(blob, "").setOffset(offset).build());
         }
         if (holders.stream().allMatch(Peer::getDown)
-            || node.now() - reachedAt > PATIENCE.toNanos()) {
+            || node.now() - stuckSince > PATIENCE.toNanos()) {
           throw new Exhausted(
               reasons.isEmpty()
                   ? "no node holds %s any more: push it again".formatted(name)

@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -91,6 +92,19 @@ public final class Transfers implements AutoCloseable {
 
   private Location locate(LocateRequest request) throws IOException {
     return leader.ask(TransfersGrpc::newBlockingStub, stub -> stub.locate(request));
+  }
+
+  /// Connects to a few holders of pushed images. Returns for each why that failed, or "".
+  public List<String> probe() {
+    try (var peers = peers()) {
+      var holders = locate(LocateRequest.newBuilder().setSample(true).build()).getHoldersList();
+      return holders.stream()
+          .gather(Gatherers.mapConcurrent(Math.max(1, holders.size()), peers::probe))
+          .toList();
+    } catch (IOException e) {
+      LOG.debug("the leader names no holders of images: {}", e.getMessage());
+      return List.of();
+    }
   }
 
   /// The source of an image whose location has blobs.

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.Location;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Peer;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -41,6 +42,8 @@ public final class TransferDirectory {
   /// A node tries no more for one downloaded blob.
   private static final int SOURCES_MAX = 3;
 
+  private static final int SAMPLE_MAX = 8;
+
   private final Map<String, Integer> ports = new ConcurrentHashMap<>();
   private final Map<String, LinkedHashSet<String>> cached = new HashMap<>();
 
@@ -60,8 +63,15 @@ public final class TransferDirectory {
 
   /// The holders of a pushed image, or of blobs.
   public Location locate(ClusterState state, String nodeId, LocateRequest request) {
-    var grants = new Grants(state, nodeId);
     var location = Location.newBuilder();
+    if (request.getSample()) {
+      holders(state, state.objects(Kinds.IMAGE).values().stream(), nodeId)
+          .filter(peer -> !peer.getDown())
+          .limit(SAMPLE_MAX)
+          .forEach(location::addHolders);
+      return location.build();
+    }
+    var grants = new Grants(state, nodeId);
     var images = Stream.<Image>empty();
     if (ImageName.isValid(request.getImage())) {
       var name = ImageName.parse(request.getImage());
@@ -77,12 +87,16 @@ public final class TransferDirectory {
     } else {
       images = grants.imagesWith(Set.copyOf(request.getBlobsList()));
     }
-    var holders =
+    return location.addAllHolders(holders(state, images, nodeId).toList()).build();
+  }
+
+  private Stream<Peer> holders(ClusterState state, Stream<Image> images, String caller) {
+    var ids =
         images
             .flatMap(image -> image.getHoldersList().stream())
             .filter(holder -> holder.getState() == HolderState.HOLDER_STATE_COMPLETE)
             .map(ImageHolder::getNodeId);
-    return location.addAllHolders(peers(state, holders, nodeId).toList()).build();
+    return peers(state, ids, caller);
   }
 
   /// The nodes that have a registry's blob. The first node that offers to download it becomes one.

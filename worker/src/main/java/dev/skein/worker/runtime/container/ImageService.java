@@ -90,9 +90,13 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
   /// Removes unused images if their disk is too full. Call it now and then; it blocks.
   public void relieveDisk() {
     try {
-      if (diskPercent().orElse(0) > pressurePercent) {
-        // The cache first: other nodes can do without it.
+      var full = diskPercent().orElse(0) > pressurePercent;
+      var transfers = runtime.transfers();
+      // The cache first: other nodes can do without it. It may be on another disk.
+      if (full || (transfers != null && transfers.cache().diskPercent() > pressurePercent)) {
         collectLayers(Set::of, PULL_UNDER_WAY);
+      }
+      if (full) {
         inventory().relieve(pressurePercent, clock.instant());
       }
       if (clock.instant().isAfter(layersDue)) {

@@ -1,5 +1,6 @@
 package dev.skein.node.identity;
 
+import dev.skein.state.seal.BoringSsl;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
 import io.grpc.netty.GrpcSslContexts;
@@ -54,18 +55,20 @@ final class Handshake {
     }
   }
 
-  /// Makes the handshake on a connected socket. Both ends must show a certificate.
+  /// Makes the handshake on a connected socket. Both ends must show a certificate: each
+  /// connection has a context of its own, which knows no session to resume.
+  ///
+  /// BoringSSL does all of the work. Java's sockets would make its cipher allocate native buffers
+  /// for every record, hundreds of megabytes between two garbage collections.
   static SSLSocket between(Socket socket, boolean calling, KeyManager keys, ChainTrust trust)
       throws IOException {
     SSLContext context;
     try {
-      context = SSLContext.getInstance(PROTOCOL);
+      context = SSLContext.getInstance(PROTOCOL, BoringSsl.orJavas("SunJSSE"));
       context.init(new KeyManager[] {keys}, new TrustManager[] {trust}, null);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }
-    // A context of its own knows no earlier session, and this one is not worth a ticket.
-    context.getServerSessionContext().setSessionTimeout((int) LONGER_THAN_TICKETS.toSeconds());
     var host = socket.getInetAddress().getHostAddress();
     var secured =
         (SSLSocket) context.getSocketFactory().createSocket(socket, host, socket.getPort(), true);

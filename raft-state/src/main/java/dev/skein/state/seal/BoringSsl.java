@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 /// from the first call. Java's own cryptography is slow until C2 has compiled it: a byte of AES-GCM
 /// takes 35 ns instead of 1, and a signature milliseconds.
 ///
-/// Not for TLS: its clients resume sessions across connections, which skips the trust manager and
-/// shows the first connection's certificate.
+/// Not for TLS with a shared context: its clients resume sessions across connections, which skips
+/// the trust manager and shows the first connection's certificate.
 public final class BoringSsl {
   private static final Logger LOG = LoggerFactory.getLogger(BoringSsl.class);
   private static final Optional<Provider> PROVIDER = find();

@@ -137,16 +137,9 @@ final class BlobServer implements AutoCloseable {
     try (socket) {
       socket.setTcpNoDelay(true);
       var secured = config.tls().secure(socket, false);
-      var in = new DataInputStream(secured.socket().getInputStream());
-      var connection = new Connection(socket, secured.socket().getOutputStream());
-      var shelf = shelves.apply(secured.nodeId());
-      while (true) {
-        connection.gotOn();
-        var length = in.readInt();
-        if (length < 0 || length > REQUEST_BYTES_MAX) {
-          return;
-        }
-        connection.answer(BlobRequest.parseFrom(in.readNBytes(length)), shelf);
+      try (var tls = secured.socket()) {
+        new Connection(socket, tls.getOutputStream())
+            .serve(new DataInputStream(tls.getInputStream()), shelves.apply(secured.nodeId()));
       }
     } catch (IOException | InterruptedException e) {
       LOG.debug("the connection from {} ended: {}", socket.getInetAddress(), e.toString());
@@ -172,11 +165,22 @@ final class BlobServer implements AutoCloseable {
       frame = new byte[(int) Math.min(FRAME_BYTES, share)];
     }
 
-    void gotOn() {
+    void serve(DataInputStream in, Shelf shelf) throws IOException, InterruptedException {
+      while (true) {
+        gotOn();
+        var length = in.readInt();
+        if (length < 0 || length > REQUEST_BYTES_MAX) {
+          return;
+        }
+        answer(BlobRequest.parseFrom(in.readNBytes(length)), shelf);
+      }
+    }
+
+    private void gotOn() {
       deadlines.put(socket, now() + IDLE_LIMIT.toNanos());
     }
 
-    void answer(BlobRequest request, Shelf shelf) throws IOException, InterruptedException {
+    private void answer(BlobRequest request, Shelf shelf) throws IOException, InterruptedException {
       try (var blob = shelf.open(request)) {
         var left = request.getSize() - request.getOffset();
         if (left < frame.length) {

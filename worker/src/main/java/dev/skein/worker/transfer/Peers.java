@@ -43,7 +43,10 @@ final class Peers implements AutoCloseable {
 
   private final PeerTls tls;
   private final LongAdder received;
-  private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+
+  /// The open sockets, each with its TLS once it has one.
+  private final Map<Socket, Closeable> sockets = new ConcurrentHashMap<>();
+
   private final Map<Peer, Queue<Connection>> idle = new ConcurrentHashMap<>();
 
   /// Who has sent bytes of a blob, by its digest.
@@ -219,7 +222,7 @@ final class Peers implements AutoCloseable {
       throw new Failure(peer, peer.getDown() ? "it is down" : "it has not opened the port", false);
     }
     var socket = new Socket(Proxy.NO_PROXY);
-    sockets.add(socket);
+    sockets.put(socket, socket);
     if (closed) {
       hangUp(socket);
       throw new InterruptedIOException("the transfer was stopped");
@@ -231,6 +234,7 @@ final class Peers implements AutoCloseable {
       socket.setTcpNoDelay(true);
       socket.setSoTimeout((int) SILENCE.toMillis());
       var secured = tls.secure(socket, true);
+      sockets.put(socket, secured.socket());
       if (!secured.nodeId().equals(peer.getNodeId())) {
         throw new IOException("another node answers there");
       }
@@ -283,8 +287,9 @@ final class Peers implements AutoCloseable {
   }
 
   private void hangUp(Socket socket) {
-    sockets.remove(socket);
+    // First, so that TLS frees its memory without waiting for the other end.
     closeQuietly(socket);
+    closeQuietly(Objects.requireNonNullElse(sockets.remove(socket), socket));
   }
 
   static void closeQuietly(Closeable socket) {
@@ -299,6 +304,6 @@ final class Peers implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    sockets.forEach(this::hangUp);
+    sockets.keySet().forEach(this::hangUp);
   }
 }

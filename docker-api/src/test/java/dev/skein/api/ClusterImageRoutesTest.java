@@ -231,6 +231,9 @@ class ClusterImageRoutesTest {
     var target = "/skein/v1/blobs/" + digest("layer");
     assertThat(client.request("PUT", target, "other").message()).contains(digest("other"));
     try (var other = api.connect()) {
+      assertThat(other.request("PUT", target + "?gzip=1", "layer").message()).contains("gzip");
+    }
+    try (var other = api.connect()) {
       assertThat(other.request("PUT", "/skein/v1/blobs/md5:1", "").message())
           .startsWith("invalid digest 'md5:1'");
     }

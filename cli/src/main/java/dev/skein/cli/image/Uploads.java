@@ -19,6 +19,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.zip.Deflater;
+import java.util.zip.GZIPOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /// Brings images to the cluster. Thread-safe while nothing else uses the client.
@@ -76,11 +78,7 @@ final class Uploads {
     var blobs = image.blobs().stream().filter(blob -> missing.contains(blob.digest())).toList();
     var meter = begin(name, blobs);
     for (var blob : blobs) {
-      var _ =
-          client.transmit(
-              "PUT",
-              "/skein/v1/blobs/" + blob.digest(),
-              out -> Blob.copy(blob.content(), meter.counting(out)));
+      upload(blob, meter);
     }
     var committed = commit(image.top().digest(), image.tags(), inputs);
     var layers =
@@ -97,6 +95,28 @@ final class Uploads {
                 layers.size(),
                 Human.bytes(meter.total)));
     return committed;
+  }
+
+  /// A layer that is not compressed is compressed on its way to another machine.
+  private void upload(Blob blob, Meter meter) throws IOException {
+    var gzip = blob.mediaType().endsWith(".tar") && !(client.endpoint() instanceof Endpoint.Unix);
+    var _ =
+        client.transmit(
+            "PUT",
+            "/skein/v1/blobs/" + blob.digest() + (gzip ? "?gzip=1" : ""),
+            out -> {
+              try (var body = gzip ? new QuickGzip(out) : out) {
+                Blob.copy(blob.content(), meter.counting(body));
+              }
+            });
+  }
+
+  /// At the default level, compressing would be slower than most networks.
+  private static final class QuickGzip extends GZIPOutputStream {
+    QuickGzip(OutputStream out) throws IOException {
+      super(out, 64 << 10);
+      def.setLevel(Deflater.BEST_SPEED);
+    }
   }
 
   synchronized StoredImage commit(String digest, List<String> tags, String inputs)

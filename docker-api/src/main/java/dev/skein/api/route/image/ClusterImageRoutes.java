@@ -6,6 +6,7 @@ import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ByteStreams;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Upload;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Audit;
@@ -20,10 +21,13 @@ import dev.skein.proto.v1.StoredImageList;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import io.grpc.StatusException;
+import java.io.EOFException;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
 
 /// `/skein/v1/images` and `/skein/v1/blobs`: the images that the cluster keeps.
 public record ClusterImageRoutes(ClusterImages images) {
@@ -33,12 +37,9 @@ public record ClusterImageRoutes(ClusterImages images) {
             .takes(BlobDigests.class)
             .audited(Audit.NEVER)
             .answers(BlobDigests.class, this::missing),
-        operation("PUT /skein/v1/blobs/{digest}", "blob.upload", DEPLOY)
+        operation("PUT /skein/v1/blobs/{digest}?gzip", "blob.upload", DEPLOY)
             .takesBytes("application/octet-stream")
-            .answersEmpty(
-                201,
-                request ->
-                    images.upload(request.parameter("digest"), ByteStreams.of(Upload.current()))),
+            .answersEmpty(201, this::upload),
         operation("POST /skein/v1/images", "image.commit", DEPLOY)
             .takes(CommitImageRequest.class)
             .answers(StoredImage.class, request -> images.commit(request.body())),
@@ -46,6 +47,17 @@ public record ClusterImageRoutes(ClusterImages images) {
             .answers(StoredImageList.class, this::list),
         operation("POST /skein/v1/images/prune?filters", "image.collect", ADMIN)
             .answers(ImageRemoval.class, request -> images.prune(request.filters())));
+  }
+
+  private void upload(ApiRequest<?> request) throws IOException {
+    var body = ByteStreams.of(Upload.current());
+    try {
+      images.upload(
+          request.parameter("digest"),
+          request.flag("gzip") ? new GZIPInputStream(body, 64 << 10) : body);
+    } catch (ZipException | EOFException _) {
+      throw ApiException.badRequest("the body is no complete gzip stream");
+    }
   }
 
   private BlobDigests missing(ApiRequest<BlobDigests> request)

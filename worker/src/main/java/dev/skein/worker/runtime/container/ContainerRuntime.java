@@ -302,6 +302,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
         log.say(warning);
       }
       ready.mounts.stage(staged);
+      ready.mounts.handOverFiles(ready.user.uid(), ready.user.gid());
       var binds = given.and(Map.of(), access.socketBinds(container)).binds();
       var made =
           OciSpec.of(

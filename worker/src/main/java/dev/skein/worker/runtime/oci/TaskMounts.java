@@ -17,6 +17,7 @@ import dev.skein.worker.volume.StagedMounts;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -96,6 +97,22 @@ public final class TaskMounts {
   public void stage(StagedMounts staged) throws IOException {
     for (var entry : volumes.entrySet()) {
       entry.setValue(staged.stage(entry.getValue()));
+    }
+  }
+
+  /// Gives the container's user each single file of root that is mounted from an image for writing.
+  /// That changes only the mount's own layer. Call it after [#stage].
+  public void handOverFiles(int uid, int gid) throws RuntimeRejection, IOException {
+    for (var entry : volumes.entrySet()) {
+      var mount = entry.getKey();
+      if (uid != 0 && mount.getType() == MountType.MOUNT_TYPE_IMAGE && !mount.getReadOnly()) {
+        var file = Path.of(part(entry.getValue(), mount).device());
+        if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
+            && Files.getAttribute(file, "unix:uid").equals(0)) {
+          Files.setAttribute(file, "unix:uid", uid);
+          Files.setAttribute(file, "unix:gid", gid);
+        }
+      }
     }
   }
 

@@ -163,6 +163,18 @@ class ContainerMountsTest {
   }
 
   @Test
+  void aWritableFileOfAnImageBelongsToTheContainersUser() throws Exception {
+    var site = shipment("owned", "file", "shipped");
+    var mounts = imageMount(site, "/own", "file", false) + imageMount(site, "/other", "file", true);
+    assertThat(
+            lab.output(
+                image,
+                mounts + " user: 'web'",
+                "echo edited >>/own; cat /own; stat -c %u /other; stat -c %U /own"))
+        .containsExactly("shipped", "edited", "0", "web");
+  }
+
+  @Test
   void aSeededVolumeFollowsItsSeedUntilTheServiceChangesAShippedFile() throws Exception {
     var first =
         volume("seeded", "/data", "seed_image: '%s'".formatted(shipment("1", "a/b", "one")));

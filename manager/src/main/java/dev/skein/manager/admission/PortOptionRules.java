@@ -4,14 +4,20 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NumericAddress;
 import dev.skein.model.Ports;
 import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.TrafficPolicy;
+import dev.skein.state.ClusterState;
 import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.stream.Stream;
 
 /// The rules for options of published ports.
 final class PortOptionRules {
@@ -66,6 +72,27 @@ final class PortOptionRules {
     } else if (port.getProtocol() == Protocol.PROTOCOL_SCTP) {
       throw invalid("port %s can have an address only with mode=host", name);
     }
+  }
+
+  /// A warning for each address of an ingress port that no node reports. Nodes may have others.
+  static List<String> warnings(ClusterState state, List<PortConfig> ports) {
+    return ports.stream()
+        .filter(port -> !Endpoints.isHostMode(port))
+        .flatMap(port -> Ports.address(port).stream())
+        .distinct()
+        .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
+        .filter(address -> state.nodes().values().stream().noneMatch(node -> has(node, address)))
+        .map(
+            address ->
+                "no node is known to have the address %s, and a port with that address answers only on nodes that have it"
+                    .formatted(address.getHostAddress()))
+        .toList();
+  }
+
+  private static boolean has(Node node, InetAddress address) {
+    return Stream.of(node.getStatus().getAddr(), node.getDescription().getDataPathAddr())
+        .flatMap(text -> NumericAddress.parse(text).stream())
+        .anyMatch(address::equals);
   }
 
   private static void checkLimit(String option, int value, String port) throws Rejection {

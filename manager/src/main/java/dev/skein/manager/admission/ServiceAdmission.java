@@ -78,7 +78,7 @@ final class ServiceAdmission {
       Jobs.begin(created, now);
     }
     return Admitted.of(id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
-        .with(warnings(spec));
+        .with(warnings(state, spec));
   }
 
   static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
@@ -125,7 +125,7 @@ final class ServiceAdmission {
     if (!request.getRollback()) {
       checkRoom(service, changed);
     }
-    warnings.addAll(warnings(spec));
+    warnings.addAll(warnings(state, spec));
     return Admitted.of(service.getId(), ChangeSets.update(changed)).with(warnings);
   }
 
@@ -157,11 +157,12 @@ final class ServiceAdmission {
     }
   }
 
-  private static List<String> warnings(ServiceSpec spec) {
+  private static List<String> warnings(ClusterState state, ServiceSpec spec) {
     var task = spec.getTaskTemplate();
     var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
     warnings.addAll(ContainerRules.warnings(task));
     warnings.addAll(LikelyMistakes.in(spec));
+    warnings.addAll(PortOptionRules.warnings(state, spec.getEndpointSpec().getPortsList()));
     return warnings;
   }
 

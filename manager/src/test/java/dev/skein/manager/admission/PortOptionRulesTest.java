@@ -1,13 +1,16 @@
 package dev.skein.manager.admission;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class PortOptionRulesTest {
@@ -35,5 +38,20 @@ class PortOptionRulesTest {
     refused(
         http(0).clearOptions().setHostAddr("::1").setPublishMode(PublishMode.PUBLISH_MODE_HOST),
         "IPv6");
+  }
+
+  @Test
+  void anAddressThatNoNodeReportsGetsAWarning() {
+    var world = new World();
+    world.node("a", node -> node.setStatus(node.getStatus().toBuilder().setAddr("192.0.2.1")));
+    var ports =
+        Stream.of("", "127.0.0.1", "::1", "192.0.2.1", "192.0.2.2", "192.0.2.2")
+            .map(address -> http(0).setHostAddr(address).build())
+            .toList();
+
+    assertThat(PortOptionRules.warnings(world.state(), ports))
+        .singleElement()
+        .asString()
+        .startsWith("no node is known to have the address 192.0.2.2,");
   }
 }

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.plan.schedule.Sharers;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
@@ -102,6 +103,7 @@ public final class StackAdmission {
             .addAllRemovals(draft.removals());
     var rehearsal = rehearse(state, changes, StackHistories.begun(stack, revision, now), problems);
     rehearsal.answer().addAllWarnings(draft.warnings());
+    rehearsal.answer().addAllWarnings(new Sharers(state).warnings(name, definition));
     if (isCurrent(state, stack, definition, revision, rehearsal)) {
       return unchanged(stack, rehearsal);
     }

@@ -341,6 +341,7 @@ public final class SimulatedCluster {
                     .setMemoryBytes(4_000_000_000L)
                     .addAllGenericResources(SimulatedDemands.gpus()))
             .addCapabilities(Capability.newBuilder().setName("process").setAvailable(true))
+            .addCapabilities(Capability.newBuilder().setName("container").setAvailable(true))
             .addCapabilities(
                 Capability.newBuilder()
                     .setName(Networks.OVERLAY_CAPABILITY)

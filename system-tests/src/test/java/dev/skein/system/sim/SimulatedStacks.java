@@ -5,16 +5,19 @@ import dev.skein.manager.admission.Mutation.RemoveService;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.StackAdmission;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
@@ -33,6 +36,9 @@ final class SimulatedStacks {
 
   /// Each may depend on those before it.
   private static final List<String> SERVICES = List.of("db", "cache", "migrate", "api", "web");
+
+  /// They share a volume, and are in every file.
+  private static final List<String> SHARERS = List.of("db", "cache");
 
   private final SimulatedCluster cluster;
   private final Chance chance;
@@ -96,6 +102,16 @@ final class SimulatedStacks {
     if (latest.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
       return "the stack is %s: %s".formatted(latest.getState(), latest.getMessage());
     }
+    var nodes =
+        cluster.state().services().values().stream()
+            .filter(service -> SHARERS.contains(service.getSpec().getName()))
+            .flatMap(service -> cluster.state().tasksOfService(service.getId()).stream())
+            .filter(TaskStates::isLive)
+            .map(Task::getNodeId)
+            .collect(Collectors.toSet());
+    if (nodes.size() > 1) {
+      return "the services that share a volume are on " + nodes;
+    }
     var running =
         Stacks.members(cluster.state(), Kinds.SERVICE, NAME).values().stream()
             .map(Service::getSpec);
@@ -123,7 +139,7 @@ final class SimulatedStacks {
     var content = file.getContentBuilder();
     content.addSecretsBuilder().setName("key").setData(ByteString.copyFromUtf8("key " + secret));
     for (var name : SERVICES) {
-      if (!chance.in(6)) {
+      if (SHARERS.contains(name) || !chance.in(6)) {
         var service = StackService.newBuilder().setSpec(spec(name, name.equals(broken)));
         for (var other : content.getServicesList()) {
           if (chance.in(2)) {
@@ -133,7 +149,7 @@ final class SimulatedStacks {
         content.addServices(service);
       }
     }
-    return content.getServicesCount() > 0 ? file.build() : file(broken);
+    return file.build();
   }
 
   private Dependency.Builder dependency(ServiceSpec on) {
@@ -154,6 +170,15 @@ final class SimulatedStacks {
     task.getRestartPolicyBuilder().setDelay(Times.proto(Duration.ofSeconds(1)));
     var container = task.getContainerSpecBuilder().setImage("skein/process").addArgs(name);
     container.addArgs("version-" + versions.merge(name, chance.in(3) ? 1 : 0, Integer::sum));
+    if (SHARERS.contains(name)) {
+      task.setRuntime("container");
+      container
+          .setImage("app")
+          .addMountsBuilder()
+          .setType(MountType.MOUNT_TYPE_VOLUME)
+          .setSource("shared")
+          .setTarget("/shared");
+    }
     if (broken) {
       container.addArgs(SimulatedWorker.FAILING);
     }

@@ -5,6 +5,7 @@ import static dev.skein.cli.compose.convert.Setting.require;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.value.Quantity;
 import dev.skein.model.Mounts;
+import dev.skein.model.SharedVolumes;
 import dev.skein.proto.v1.BindOptions;
 import dev.skein.proto.v1.ImageOptions;
 import dev.skein.proto.v1.MountSpec;
@@ -17,7 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /// Maps the volumes, binds and temporary file systems of services.
@@ -224,34 +225,34 @@ final class StackMounts {
     return mount;
   }
 
-  /// Warns of the volumes through which services exchange files, unless they share a node.
+  /// Names the volumes through which services exchange files, and warns where they may not get one
+  /// node.
   void warnOfSharedVolumes(List<ServiceSpec> services) {
-    var users = new TreeMap<String, Set<ServiceSpec>>();
-    var written = new HashSet<String>();
-    for (var service : services) {
-      for (var mount : service.getTaskTemplate().getContainerSpec().getMountsList()) {
-        var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
-        if (mount.getType() == MountType.MOUNT_TYPE_VOLUME
-            && !mount.getSource().isEmpty()
-            && !mount.getSource().contains("{{")
-            && options.isEmpty()) {
-          users.computeIfAbsent(mount.getSource(), _ -> new HashSet<>()).add(service);
-          if (!mount.getReadOnly()) {
-            written.add(mount.getSource());
-          }
-        }
-      }
+    var shared = new SharedVolumes(services);
+    var together = new TreeSet<String>();
+    var apart = new TreeSet<String>();
+    shared
+        .uses()
+        .forEach(
+            (volume, uses) -> {
+              if (shared.tied(volume).size() == uses.size()) {
+                together.add(volume);
+              } else if (!haveOneNode(uses.stream().map(SharedVolumes.Use::service).toList())) {
+                apart.add(volume);
+              }
+            });
+    if (!together.isEmpty()) {
+      root.note(
+          "services that share a volume are placed on one node: " + RelativeBinds.some(together));
     }
-    users.keySet().retainAll(written);
-    users.values().removeIf(all -> all.size() < 2 || haveOneNode(all));
-    if (!users.isEmpty()) {
+    if (!apart.isEmpty()) {
       root.warnOfProject(
-          "services share %s, but each node has its own volumes: on several nodes, give them the same constraint, such as node.hostname==NAME"
-              .formatted(RelativeBinds.some(users.keySet())));
+          "services share %s, but each node has its own volumes, and one of them is global, roams or spreads its replicas: on several nodes, give them the same constraint, such as node.hostname==NAME"
+              .formatted(RelativeBinds.some(apart)));
     }
   }
 
-  private static boolean haveOneNode(Set<ServiceSpec> services) {
+  private static boolean haveOneNode(List<ServiceSpec> services) {
     var pins =
         services.stream()
             .map(

@@ -169,7 +169,7 @@ class ConversionTest {
           mem_limit: 1k                           | : invalid memory limit of 1024 bytes
           volumes: [{type: bind, source: ./no, target: /a}] | .volumes[0]: ./no does not exist
           x-skein: 1                              | .x-skein: must be a mapping
-          x-skein: {canry: 1}                     | .x-skein.canry: unknown key: use autoscale, budget, canary
+          x-skein: {canry: 1}                     | .x-skein.canry: unknown key: use aliases, autoscale, budget, canary
           x-skein: {canary: [1]}                  | .x-skein.canary: must be a single value
           x-skein: {autoscale: {max: many}}       | .x-skein.autoscale.max: must be a whole number
           x-skein: {autoscale: {target_cpu: 1}}   | : autoscale: max is missing
@@ -473,7 +473,24 @@ class ConversionTest {
             line ->
                 assertThat(line)
                     .contains("kept in volumes", "./certs (shop_certs-", "./data (shop_data-"),
-            line -> assertThat(line).contains("services share shop_certs-"));
+            line -> assertThat(line).contains("placed on one node: shop_certs-"));
+  }
+
+  @Test
+  void sharersThatAreSpreadGetAWarningUnlessAConstraintJoinsThem() throws IOException {
+    var file =
+        """
+        services:
+          a: {image: a, volumes: ['data:/data'], deploy: {replicas: 2, %1$s}}
+          b: {image: b, volumes: ['data:/data'], deploy: {%1$s}}
+        volumes: {data: {}}
+        """;
+    assertThat(convert(file.formatted("")).warnings())
+        .singleElement()
+        .asString()
+        .contains("services share shop_data, but each node has its own volumes");
+    assertThat(convert(file.formatted("placement: {constraints: [node.hostname==a]}")).warnings())
+        .isEmpty();
   }
 
   @Test
@@ -518,7 +535,8 @@ class ConversionTest {
     assertThat(converted.container("b").getMountsList())
         .containsExactly(
             converted.container("a").getMounts(0).toBuilder().setReadOnly(true).build());
-    assertThat(converted.warnings()).isEmpty();
+    assertThat(converted.warnings())
+        .containsExactly("services that share a volume are placed on one node: shop_data");
     assertThat(convert(yaml.formatted("/data")).errors())
         .singleElement()
         .asString()

@@ -23,10 +23,12 @@ public final class PlacementReasons {
   public static final int NODES_MAX = 100;
 
   private final ClusterState state;
+  private final Sharers sharers;
   private final Occupancy occupancy = new Occupancy();
 
   public PlacementReasons(ClusterState state) {
     this.state = state;
+    this.sharers = new Sharers(state);
     occupancy.moveTo(state, Dirty.everythingIn(state));
   }
 
@@ -36,11 +38,15 @@ public final class PlacementReasons {
     var requirements = occupancy.requirementsOf(task, state);
     var refusals = new ArrayList<NodeRefusal>();
     var home = requirements.homes(state, task.getServiceId()).get(task.getSlot());
+    var shared = home == null ? sharers.choice(Occupancy.group(task), occupancy) : null;
     for (var node : candidates(task)) {
       var refusal =
           home != null && !home.node().getId().equals(node.getId())
               ? Refusal.VOLUME
               : requirements.refusalOf(node);
+      if (refusal == null && shared != null && shared.excludes(node)) {
+        refusal = Refusal.SHARED_VOLUME;
+      }
       if (refusal == null) {
         refusal = occupancy.refusalOf(node, Occupancy.group(task), requirements);
       }
@@ -87,6 +93,9 @@ public final class PlacementReasons {
       case VOLUME ->
           "the replica's volume is on another node; --volume-roaming lets it start here without its"
               + " data";
+      case SHARED_VOLUME ->
+          "the services that share its volume need another node; --volume-roaming lets it start"
+              + " here without their files";
       case RESOURCES ->
           "insufficient resources: " + occupancy.of(node.getId()).shortage(node, requirements);
       case CONSTRAINTS -> "the constraint '" + requirements.violated(node) + "' does not hold";

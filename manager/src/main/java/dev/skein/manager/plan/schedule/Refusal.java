@@ -8,6 +8,7 @@ public enum Refusal {
   RUNTIME("cannot run"),
   OUTDATED("skein is too old for the service"),
   VOLUME("volume missing"),
+  SHARED_VOLUME("a shared volume is not"),
   RESOURCES("insufficient resources"),
   CONSTRAINTS("scheduling constraints not satisfied"),
   PLATFORM("unsupported platform"),
@@ -32,6 +33,7 @@ public enum Refusal {
       case RUNTIME -> "runtime " + runtime + " not available on " + count;
       case OUTDATED,
           VOLUME,
+          SHARED_VOLUME,
           RESOURCES,
           CONSTRAINTS,
           PLATFORM,

@@ -26,6 +26,7 @@ import java.util.BitSet;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,8 @@ public final class SchedulePlanner implements Planner {
   private static final int PLACED_PER_ROUND = 5_000;
 
   private final Occupancy occupancy = new Occupancy();
+  // The groups that wait because of a shared volume. A change of another service may release them.
+  private final Set<NodeUse.Group> waitingSharers = new HashSet<>();
   private @Nullable NodeOrder order;
 
   @Override
@@ -51,6 +54,10 @@ public final class SchedulePlanner implements Planner {
       order = null;
     }
     var groups = groups(dirty);
+    waitingSharers.retainAll(occupancy.waiting());
+    if (dirty.stacks() || !dirty.services().isEmpty()) {
+      groups.addAll(waitingSharers);
+    }
     var round = new Round(state, now, groups.size());
     groups.forEach(round::place);
     round.placements.forEach(occupancy::expect);
@@ -96,12 +103,14 @@ public final class SchedulePlanner implements Planner {
     private final Plan.Builder plan = Plan.builder();
     private final List<Task> placements = new ArrayList<>();
     private final FairShare shares;
+    private final Sharers sharers;
     private final TaskStatus assignedStatus;
 
     Round(ClusterState state, Instant now, int groups) {
       this.state = state;
       this.now = now;
       this.shares = new FairShare(PLACED_PER_ROUND, groups);
+      this.sharers = new Sharers(state);
       this.assignedStatus =
           TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
               .build();
@@ -190,13 +199,21 @@ public final class SchedulePlanner implements Planner {
       if (order == null || !order.isOf(state.nodes())) {
         order = new NodeOrder(state.nodes(), occupancy);
       }
-      var nodes = new SpreadTree(group, state, occupancy, order, now);
+      var shared = sharers.choice(group, occupancy);
+      var nodes = new SpreadTree(group, state, occupancy, order, shared, now);
+      // The first task of sharers decides where the others go.
+      var limit = shared == null || shared.isSettled() ? share : Math.min(share, 1);
       var next = first;
-      for (var placed = 0; placed < share; placed++) {
+      for (var placed = 0; placed < limit; placed++) {
         var task = next;
         // When a node may run a global service, the reconciler creates another task there.
         if (Slot.of(task).isNowhere() || !nodes.place(node -> assign(task, node))) {
-          explain(task, occupancy.requirementsOf(task, state), nodes.refusals(), Refusals.NO_NODE);
+          var outcome = Refusals.NO_NODE;
+          if (shared != null) {
+            waitingSharers.add(group);
+            outcome = shared.otherwise();
+          }
+          explain(task, occupancy.requirementsOf(task, state), nodes.refusals(), outcome);
           return;
         }
         if (!others.hasNext()) {

@@ -23,6 +23,7 @@ final class SpreadTree {
   private final NodeUse.Group group;
   private final Requirements requirements;
   private final Occupancy occupancy;
+  private final Sharers.@Nullable Choice shared;
   private final Instant now;
   private final List<String> labels;
   private final boolean packs;
@@ -46,7 +47,13 @@ final class SpreadTree {
   }
 
   SpreadTree(
-      NodeUse.Group group, ClusterState state, Occupancy occupancy, NodeOrder order, Instant now) {
+      NodeUse.Group group,
+      ClusterState state,
+      Occupancy occupancy,
+      NodeOrder order,
+      Sharers.@Nullable Choice shared,
+      Instant now) {
+    this.shared = shared;
     this.group = group;
     this.requirements = occupancy.requirementsOf(group, state);
     this.occupancy = occupancy;
@@ -132,6 +139,9 @@ final class SpreadTree {
   private void examineNext() {
     var next = nodes.get(examined++);
     var refusal = requirements.refusalOf(next.node);
+    if (refusal == null && shared != null && shared.excludes(next.node)) {
+      refusal = Refusal.SHARED_VOLUME;
+    }
     if (refusal == null) {
       branch(SpreadLabels.values(next.node, labels), 0).candidates.add(ranked(next));
     } else {

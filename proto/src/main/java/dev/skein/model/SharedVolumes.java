@@ -1,0 +1,112 @@
+package dev.skein.model;
+
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/// The local volumes through which the services of one stack exchange files, and the services that
+/// these volumes tie to one node.
+public final class SharedVolumes {
+  private final SortedMap<String, List<Use>> uses = new TreeMap<>();
+  private final Map<String, List<String>> volumesOf = new HashMap<>();
+
+  public record Use(ServiceSpec service, String volume, boolean writes) {
+    /// Whether all tasks of the service may be kept on one node. Several replicas that write are
+    /// there to be spread, but those that only read would find nothing on another node.
+    private boolean mayBeTied() {
+      var mode = Mode.of(service);
+      if (mode.isPerNode() || service.getVolumeRoaming()) {
+        return false;
+      }
+      var placement = service.getTaskTemplate().getPlacement();
+      var spreads = placement.getMaxReplicas() > 0 || placement.getPreferencesCount() > 0;
+      return (tasks(service) <= 1 && !service.hasAutoscale()) || (!writes && !spreads);
+    }
+  }
+
+  public SharedVolumes(Collection<ServiceSpec> services) {
+    for (var service : services) {
+      var writes = new TreeMap<String, Boolean>();
+      service.getTaskTemplate().getContainerSpec().getMountsList().stream()
+          .filter(SharedVolumes::isPlain)
+          .forEach(
+              mount -> writes.merge(mount.getSource(), !mount.getReadOnly(), (a, b) -> a || b));
+      writes.forEach(
+          (volume, isWritten) ->
+              uses.computeIfAbsent(volume, _ -> new ArrayList<>())
+                  .add(new Use(service, volume, isWritten)));
+      volumesOf.put(service.getName(), List.copyOf(writes.keySet()));
+    }
+    uses.values().removeIf(all -> !isExchange(all));
+  }
+
+  /// The number of replicas, or of a job's completions.
+  public static long tasks(ServiceSpec service) {
+    return Mode.of(service).isJob()
+        ? Defaults.totalCompletions(service)
+        : Defaults.replicas(service);
+  }
+
+  private static boolean isPlain(MountSpec mount) {
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
+        && !mount.getSource().isEmpty()
+        && !mount.getSource().contains("{{")
+        && mount.getVolumeOptions().getDriverConfig().getOptionsCount() == 0;
+  }
+
+  private static boolean isExchange(List<Use> uses) {
+    return uses.size() > 1 && uses.stream().anyMatch(Use::writes);
+  }
+
+  /// The uses of each volume that several services mount and one of them writes to.
+  public SortedMap<String, List<Use>> uses() {
+    return uses;
+  }
+
+  /// The uses of a volume that belong on one node, those that write first.
+  public List<Use> tied(String volume) {
+    var tied =
+        uses.getOrDefault(volume, List.of()).stream()
+            .filter(Use::mayBeTied)
+            .sorted(Comparator.comparing(use -> !use.writes))
+            .toList();
+    return isExchange(tied) ? tied : List.of();
+  }
+
+  /// The services that belong on one node with this one, directly or through others: the nearest
+  /// first, and the service itself last. Empty if it is tied to none.
+  public List<Use> group(String service) {
+    var group = new LinkedHashMap<String, Use>();
+    var names = new ArrayList<>(List.of(service));
+    var followed = new HashSet<String>();
+    for (var i = 0; i < names.size(); i++) {
+      var name = names.get(i);
+      for (var volume : volumesOf.getOrDefault(name, List.of())) {
+        var tied = followed.contains(volume) ? List.<Use>of() : tied(volume);
+        if (tied.stream().anyMatch(use -> use.service.getName().equals(name))) {
+          followed.add(volume);
+          for (var use : tied) {
+            if (group.putIfAbsent(use.service.getName(), use) == null) {
+              names.add(use.service.getName());
+            }
+          }
+        }
+      }
+    }
+    var own = group.get(service);
+    if (own != null) {
+      group.putLast(service, own);
+    }
+    return List.copyOf(group.values());
+  }
+}

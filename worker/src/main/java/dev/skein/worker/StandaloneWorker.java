@@ -16,6 +16,7 @@ import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.container.ImageDemand;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.runtime.container.PackedImages;
+import dev.skein.worker.transfer.Transfers;
 import dev.skein.worker.volume.VolumeService;
 import io.grpc.Channel;
 import java.io.IOException;
@@ -87,6 +88,7 @@ public final class StandaloneWorker implements AutoCloseable {
 
   /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
   public static void forgetMembership(Path directory) throws IOException {
+    FileTree.delete(directory.resolve(Transfers.CACHE));
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }
 

@@ -65,6 +65,9 @@ final class TransferLab implements AutoCloseable {
   /// How far the nodes' wall clocks are ahead.
   volatile Duration ahead = Duration.ZERO;
 
+  /// Whether further nodes get a leader that knows no transfers.
+  boolean olderLeader;
+
   TransferLab(Path directory) {
     this.directory = directory;
     commit(
@@ -114,7 +117,7 @@ final class TransferLab implements AutoCloseable {
     var name = InProcessServerBuilder.generateName();
     var leader =
         InProcessServerBuilder.forName(name)
-            .addService(transfers)
+            .addService(olderLeader ? records : transfers)
             .addService(records.forNodes())
             .intercept(CallerInterceptor.forLocalCalls(id))
             .build()

@@ -15,8 +15,10 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -42,7 +44,10 @@ public final class Holdings {
   /// The checks that were asked for and have not ended. A thread runs while there are some.
   private final AtomicInteger wanted = new AtomicInteger();
 
-  /// Since when each blob is known to belong to a held image. Only the checks use it.
+  /// The images that were found complete, by digest. Only the checks use it.
+  private final Set<String> complete = new HashSet<>();
+
+  /// For each of their blobs, when the latest image with it was found so.
   private final Map<String, Instant> heldSince = new HashMap<>();
 
   private volatile boolean failed;
@@ -88,6 +93,10 @@ public final class Holdings {
     if (!missing.isEmpty()) {
       try (var source = node.pushed(name, missing)) {
         for (var blob : missing) {
+          // A node that leaves the swarm deletes the directory, which a write would make again.
+          if (node.isClosed()) {
+            throw new IOException("the worker has stopped");
+          }
           source.copy(blob);
         }
       }
@@ -184,8 +193,10 @@ public final class Holdings {
           throw new IOException("the blob " + blob.getDigest() + " is missing or damaged");
         }
       }
-      var now = wallClock.instant();
-      holding.getBlobsList().forEach(blob -> heldSince.putIfAbsent(blob.getDigest(), now));
+      if (complete.add(holding.getDigest())) {
+        var now = wallClock.instant();
+        holding.getBlobsList().forEach(blob -> heldSince.put(blob.getDigest(), now));
+      }
       node.offer();
       return "";
     } catch (IOException e) {
@@ -215,6 +226,7 @@ public final class Holdings {
       }
     }
     heldSince.keySet().retainAll(held);
+    complete.retainAll(holdings.stream().map(Holding::getDigest).collect(Collectors.toSet()));
     store.removePartial(abandoned);
   }
 }

@@ -33,6 +33,9 @@ import org.slf4j.LoggerFactory;
 /// A member's exchange of blobs with the other nodes. It has no port and no thread until it has
 /// blobs. Thread-safe; calls block unless they say otherwise.
 public final class Transfers implements AutoCloseable {
+  /// The directory of the [LayerCache], within the worker's.
+  public static final String CACHE = "layers";
+
   private static final Logger LOG = LoggerFactory.getLogger(Transfers.class);
 
   /// How long the leader's permission counts on one connection.
@@ -63,7 +66,7 @@ public final class Transfers implements AutoCloseable {
     this.config = config;
     this.leader = leader;
     store = BlobStore.ofWorker(directory);
-    cache = new LayerCache(directory.resolve("layers"), config.nanoTime());
+    cache = new LayerCache(directory.resolve(CACHE), config.nanoTime());
     holdings = new Holdings(this, store, leader, config.wallClock());
   }
 

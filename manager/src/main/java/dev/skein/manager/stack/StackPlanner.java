@@ -155,9 +155,11 @@ public final class StackPlanner implements Planner {
         }
         if (!revision.getPrepared()) {
           prepare();
-          return isIdle()
-              ? StackHistories.withLatest(stack, revision.toBuilder().setPrepared(true))
-              : stack;
+          if (!isIdle()) {
+            return stack;
+          }
+          var prepared = StackHistories.withLatest(stack, revision.toBuilder().setPrepared(true));
+          return new Step(scratch, prepared).take();
         }
         if (deployment.allAre(STACK_SERVICE_STATE_DONE)) {
           prune();

@@ -268,6 +268,12 @@ final class StackStoryTest {
   @Order(7)
   void deployingAgainReplacesNoTask() throws Exception {
     var before = list("/tasks").stream().map(task -> Json.text(task, "ID")).toList();
+    var variables = Files.writeString(directory.resolve("env"), "IMAGE=" + image()).toString();
+    for (var stack : List.of("shop", "chores")) {
+      var line = "stack deploy --env-file ? -c ? ?";
+      assertThat(skein().ok(words(line, variables, file(stack + ".yml"), stack)))
+          .contains("up to date (revision 1)");
+    }
     for (var stack : STACKS) {
       deploy(stack);
     }
@@ -354,6 +360,7 @@ final class StackStoryTest {
     assertThat(docker.ok(words("secret ls --format {{.Name}}"))).isEqualTo("token");
     assertThat(docker.ok(words("config ls --format {{.Name}}"))).isEqualTo("rules");
     Await.until("no task is left", SOON, () -> assertThat(list("/tasks")).isEmpty());
+    assertThat(skein().ok(words("stack ls --format {{.Name}}"))).isEmpty();
     for (var node : lab.nodes()) {
       Await.until(
           node + " is clean",

@@ -201,27 +201,29 @@ class ChaosStoryTest {
   @Test
   @Order(5)
   void nodesPullThroughTheHostAndOnlyTheHostReachesTheirPorts() throws Exception {
-    var create = "service create --detach --name web --mode global -p 8080:80";
+    var create = "service create --detach --name web --mode global -p 8080:80 -p 127.0.0.1:8081:80";
     var words = new ArrayList<>(List.of(create.split(" ")));
     words.addAll(List.of("--constraint", "engine.labels.disk==ssd", Laptop.IMAGE, "sh", "-c"));
     words.add("echo hello >/index.html; httpd -f -h /");
     skein(words.toArray(String[]::new)).ok();
     skein("image", "pull", Laptop.PROXIED_IMAGE).ok();
     // The host's own network has the first subnet.
-    for (var at : List.of("localhost", "10.77.1.1", "10.77.1.4")) {
+    for (var at : List.of("localhost:8080", "localhost:8081", "10.77.1.1:8080", "10.77.1.4:8080")) {
       awaitHello(at);
     }
     assertThat(skein("dev", "ps").ok().text()).containsPattern("localhost:8080/tcp +web +open");
 
     laptop.inWorld("ip route add 10.77.1.0/24 via " + Laptop.ADDRESS).ok();
-    laptop.inWorld(curl(Laptop.ADDRESS) + " || " + curl("10.77.1.1")).failed();
+    laptop.inWorld(curl(Laptop.ADDRESS + ":8080") + " || " + curl("10.77.1.1:8080")).failed();
+    laptop.onHost(curl("10.77.1.1:8081")).failed();
 
     skein("dev", "kill", "m1").ok();
-    awaitHello("localhost");
+    awaitHello("localhost:8080");
+    awaitHello("localhost:8081");
   }
 
   private static String curl(String host) {
-    return "curl --silent --noproxy '*' --max-time 2 http://" + host + ":8080/";
+    return "curl --silent --noproxy '*' --max-time 2 http://" + host;
   }
 
   private static void awaitHello(String host) throws Exception {

@@ -66,6 +66,30 @@ public final class DevClusterFinder {
         : null;
   }
 
+  /// The file in which a cluster's gateway lists the published ports, a row for each: its place on
+  /// the host, its service, and `open` or why it is closed, with tabs between them.
+  public static Path portTable(Path root) {
+    return root.resolve("gateway").resolve("ports");
+  }
+
+  /// A warning for each port of these services that a daemon's local cluster can't have on
+  /// localhost, where the user would reach another program instead.
+  public static List<String> portWarnings(
+      Endpoint daemon, Map<String, String> environment, List<String> services) throws IOException {
+    Path table = portTable(root(environment));
+    if (!daemon.toString().startsWith(Endpoint.unix(root(environment)) + "/")
+        || !Files.exists(table)) {
+      return List.of();
+    }
+    return Files.readAllLines(table).stream()
+        .map(row -> row.split("\t", 3))
+        .filter(row -> services.contains(row[1]) && !row[2].equals("open"))
+        .map(
+            row ->
+                "%s does not lead to %s (%s); see: skein dev ps".formatted(row[0], row[1], row[2]))
+        .toList();
+  }
+
   /// A further sentence for a user who finds no daemon while root has an isolated cluster, or "".
   static String sudoAdvice() {
     String[] namespaces = new File("/run/netns").list();

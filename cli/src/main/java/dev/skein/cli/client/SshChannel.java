@@ -10,22 +10,22 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /// A connection to a daemon through `ssh` and `skein system dial-stdio`. ssh has the terminal and
-/// standard error for its prompts and messages. All connections of a process to one machine share
-/// one login, through ssh's control socket.
+/// standard error for its prompts and messages. The connections of a process to one machine share
+/// a login, through ssh's control socket.
 ///
 /// One thread may read while another writes, and any may close.
 public final class SshChannel implements Closeable {
 
-  /// The control sockets, each in a private directory. Guarded by the class.
-  private static final Map<Endpoint.Ssh, Path> LOGINS = new HashMap<>();
+  /// Guarded by the class.
+  private static final List<Login> LOGINS = new ArrayList<>();
 
-  private static final int LOOK_AGAIN_MILLIS = 2;
+  /// sshd allows 10 for a login by default, and may still count one that has just ended.
+  private static final int SESSIONS_MAX = 9;
+
   private static final int END_MILLIS = 2000;
 
   private final Endpoint.Ssh endpoint;
@@ -38,57 +38,83 @@ public final class SshChannel implements Closeable {
     this.ssh = ssh;
   }
 
-  /// Returns when the user is logged in, so that no time limit runs while ssh asks.
-  static synchronized SshChannel open(Endpoint.Ssh endpoint) throws IOException {
-    Path control = controlSocket(endpoint);
-    Process ssh;
-    try {
-      ssh = new ProcessBuilder(command(endpoint, control)).redirectError(Redirect.INHERIT).start();
-    } catch (IOException e) {
-      throw new IOException("The program ssh is missing: install the package openssh-client.", e);
+  /// @param control the socket of ssh's master process, in a private directory
+  private record Login(Endpoint.Ssh endpoint, Path control, List<Process> sessions) {
+    boolean hasRoom() {
+      sessions.removeIf(session -> !session.isAlive());
+      return sessions.size() < SESSIONS_MAX && Files.exists(control);
     }
-    while (!Files.exists(control)) {
-      if (hasEnded(ssh, LOOK_AGAIN_MILLIS) && !Files.exists(control)) {
-        throw new IOException("ssh could not log in.");
-      }
-    }
-    return new SshChannel(endpoint, ssh);
   }
 
-  private static Path controlSocket(Endpoint.Ssh endpoint) throws IOException {
-    Path known = LOGINS.get(endpoint);
-    if (known != null) {
-      return known;
+  /// Returns when the user is logged in, so that no time limit runs while ssh asks.
+  static synchronized SshChannel open(Endpoint.Ssh endpoint) throws IOException {
+    Login login = null;
+    for (Login each : LOGINS) {
+      login = each.endpoint.equals(endpoint) && each.hasRoom() ? each : login;
     }
+    login = login == null ? logIn(endpoint) : login;
+    Process session = start(session(endpoint, login.control));
+    login.sessions.add(session);
+    return new SshChannel(endpoint, session);
+  }
+
+  private static Login logIn(Endpoint.Ssh endpoint) throws IOException {
     if (LOGINS.isEmpty()) {
       Runtime.getRuntime().addShutdownHook(new Thread(SshChannel::logOutAtSignal, "log-out"));
     }
     Path control = Files.createTempDirectory("skein-ssh").resolve("s");
-    LOGINS.put(endpoint, control);
-    return control;
+    Login login = new Login(endpoint, control, new ArrayList<>());
+    LOGINS.add(login);
+    // The time ends the login of a process that was killed.
+    List<String> command =
+        ssh(
+            endpoint,
+            control,
+            "-fN",
+            "-oControlMaster=yes",
+            "-oControlPersist=60",
+            endpoint.prompts() ? "-oConnectTimeout=30" : "-oConnectTimeout=2");
+    if (!endpoint.prompts()) {
+      command.add(1, "-oBatchMode=yes");
+    }
+    Process master = start(command);
+    if (!hasEnded(master, Integer.MAX_VALUE) || master.exitValue() != 0) {
+      throw new IOException("ssh could not log in.");
+    }
+    return login;
   }
 
-  static List<String> command(Endpoint.Ssh endpoint, Path control) {
-    List<String> words =
-        new ArrayList<>(List.of("ssh", "-T", "-a", "-x", "-S", control.toString()));
-    // The time ends the login of a process that was killed.
-    words.addAll(List.of("-oControlMaster=auto", "-oControlPersist=60"));
+  /// `setsid` keeps `^C` from it, so that the command decides how its connections end.
+  static List<String> session(Endpoint.Ssh endpoint, Path control) {
+    List<String> words = ssh(endpoint, control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
+    words.addFirst("setsid");
+    // The other machine's shell reads the command. A socket's path has no quotes.
+    String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
+    words.add(endpoint.program() + " " + host + "system dial-stdio");
+    return words;
+  }
+
+  private static List<String> ssh(Endpoint.Ssh endpoint, Path control, String... options) {
+    List<String> words = new ArrayList<>(List.of("ssh", "-a", "-x", "-S", control.toString()));
     words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none"));
-    words.addAll(
-        endpoint.prompts()
-            ? List.of("-oConnectTimeout=30")
-            : List.of("-oConnectTimeout=2", "-oBatchMode=yes"));
+    words.addAll(List.of(options));
     if (!endpoint.user().isEmpty()) {
       words.addAll(List.of("-l", endpoint.user()));
     }
     if (endpoint.port() != 0) {
       words.addAll(List.of("-p", Integer.toString(endpoint.port())));
     }
-    // The other machine's shell reads the command. A socket's path has no quotes.
-    String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
-    words.addAll(
-        List.of("--", endpoint.host(), endpoint.program() + " " + host + "system dial-stdio"));
+    words.addAll(List.of("--", endpoint.host()));
     return words;
+  }
+
+  private static Process start(List<String> command) throws IOException {
+    try {
+      return new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
+    } catch (IOException e) {
+      throw new IOException(
+          "The program " + command.getFirst() + " can't be started. Is it installed?", e);
+    }
   }
 
   /// Ends this process's logins.
@@ -102,7 +128,8 @@ public final class SshChannel implements Closeable {
   }
 
   private static synchronized void logOut(String how) {
-    for (Path control : LOGINS.values()) {
+    for (Login login : LOGINS) {
+      Path control = login.control;
       try {
         if (Files.exists(control)) {
           var _ =

@@ -2,6 +2,7 @@ package dev.skein.cli.dev;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.Relay.Place;
@@ -92,7 +93,7 @@ public final class Gateway {
   }
 
   private static Path table(Path root) {
-    return process(root).directory().resolve("ports");
+    return DevClusterFinder.portTable(root);
   }
 
   /// Whether the gateway runs and has opened its first ports.

@@ -1,5 +1,6 @@
 package dev.skein.cli.dev;
 
+import dev.skein.cli.client.DevClusterFinder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +42,8 @@ public final class Isolation {
   /// Why this machine can't isolate nodes, with advice; empty if it can.
   public static Optional<String> missing() {
     if (!"root".equals(System.getProperty("user.name"))) {
-      return Optional.of("isolated nodes need root: sudo skein dev up --isolated");
+      return Optional.of(
+          "isolated nodes need root: " + DevClusterFinder.isolatedCommand(System.getenv()));
     }
     for (var tool :
         List.of(

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class SshTest {
 
   private static List<String> command(String host) {
-    return SshChannel.command((Endpoint.Ssh) Endpoint.parse(host), Path.of("/s"));
+    return SshChannel.session((Endpoint.Ssh) Endpoint.parse(host), Path.of("/s"));
   }
 
   @Test

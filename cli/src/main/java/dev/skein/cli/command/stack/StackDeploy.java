@@ -114,7 +114,13 @@ final class StackDeploy {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
       var _ = send(client, images.unpublished().setDryRun(true));
     }
-    return DeploymentProgress.follow(context, arguments, stack, send(client, images.published()));
+    var code =
+        DeploymentProgress.follow(context, arguments, stack, send(client, images.published()));
+    var services =
+        request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
+    DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
+        .forEach(context::warn);
+    return code;
   }
 
   private static DeployStackRequest request(

@@ -80,6 +80,7 @@ public final class Main {
         return;
       }
       armed = true;
+      SshChannel.outlastSignals();
       Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "interrupted"));
     }
 
@@ -92,6 +93,7 @@ public final class Main {
             Runtime.getRuntime().halt(code);
           }
         } while (System.nanoTime() - sinceNanos < lastWordsNanos);
+        SshChannel.logOut();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /// A connection to a daemon through `ssh` and `skein system dial-stdio`. ssh has the terminal and
 /// standard error for its prompts and messages. The connections of a process to one machine share
@@ -27,6 +28,9 @@ public final class SshChannel implements Closeable {
   private static final int SESSIONS_MAX = 9;
 
   private static final int END_MILLIS = 2000;
+
+  private static volatile boolean outlastsSignals;
+  private static volatile boolean dying;
 
   private final Endpoint.Ssh endpoint;
   private final Process ssh;
@@ -117,17 +121,20 @@ public final class SshChannel implements Closeable {
     }
   }
 
-  /// Ends this process's logins.
-  public static void logOut() {
-    logOut("exit");
+  /// Keeps the connections open at a signal, for a command's last words. Call [#logOut] after them.
+  public static void outlastSignals() {
+    outlastsSignals = true;
   }
 
-  /// A command may still use its open connections for its last words.
   private static void logOutAtSignal() {
-    logOut("stop");
+    if (!outlastsSignals) {
+      dying = true;
+      logOut();
+    }
   }
 
-  private static synchronized void logOut(String how) {
+  /// Ends this process's logins with their connections.
+  public static synchronized void logOut() {
     for (Login login : LOGINS) {
       Path control = login.control;
       try {
@@ -135,7 +142,7 @@ public final class SshChannel implements Closeable {
           var _ =
               hasEnded(
                   new ProcessBuilder(
-                          "ssh", "-F/dev/null", "-S", control.toString(), "-O", how, "any")
+                          "ssh", "-F/dev/null", "-S", control.toString(), "-O", "exit", "any")
                       .redirectError(Redirect.DISCARD)
                       .start(),
                   END_MILLIS);
@@ -201,6 +208,10 @@ public final class SshChannel implements Closeable {
   /// Throws if the connection has not ended by the daemon's will. Some exit codes prove that no
   /// daemon got the request.
   private void explainEnd() throws IOException {
+    // A signal is ending the process, so the end of its connections is nothing to report.
+    while (dying) {
+      LockSupport.park();
+    }
     if (closed) {
       throw new IOException("it was closed");
     }

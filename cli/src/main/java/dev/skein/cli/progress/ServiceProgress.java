@@ -107,7 +107,7 @@ public final class ServiceProgress {
   private static boolean advise(
       CommandContext context, EngineClient client, ServiceConvergence progress) {
     for (SlotProgress slot : progress.getSlotsList()) {
-      if (slot.getProblem().contains("containerd") || slot.getProblem().contains("as root")) {
+      if (slot.getProblem().contains("runtime container not available")) {
         String advice = DevClusterFinder.containerAdvice(client.endpoint(), context.environment());
         if (advice != null) {
           context.printError(advice);

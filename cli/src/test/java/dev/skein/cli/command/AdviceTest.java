@@ -149,4 +149,22 @@ class AdviceTest {
       assertThat(skein.body("POST")).contains("\"ListenAddr\":\"0.0.0.0:2377\"");
     }
   }
+
+  @Test
+  void aLocalClusterWithoutContainersNamesTheCommandForOneWithThem() throws IOException {
+    try (var local = new CommandLineFixture()) {
+      var socket = Path.of(local.host().substring("unix://".length()));
+      local
+          .environment("SKEIN_DEV_ROOT", socket.getParent().toString())
+          .on("POST /services/create", "{\"ID\": \"s1\"}")
+          .on(
+              "GET /skein/v1/services/s1/convergence",
+              """
+              {"Slots": [{"Problem": "no suitable node (runtime container not available on 5 nodes)"}]}
+              """)
+          .interruptAfter(3);
+      assertThat(local.run("service", "create", "nginx").err())
+          .containsOnlyOnce("sudo skein dev up --isolated");
+    }
+  }
 }

@@ -55,7 +55,7 @@ public final class SshLogin {
   /// Runs a line of the user's shell, in which `skein` is the launcher.
   public Outcome run(String line) throws IOException, InterruptedException {
     return Command.run(
-        List.of("sh", "-c", "cd && " + line),
+        List.of("sh", "-c", "cd; " + line),
         Map.of(
             "HOME", home.toString(),
             "XDG_CONFIG_HOME", "",

@@ -229,6 +229,7 @@ final class DockerStoryTest {
   @NeedsRoot
   void bothClientsComeThroughSsh(@TempDir Path home) throws Exception {
     var user = new SshLogin(home, n1.host());
+    var socket = n1.host().substring("unix://".length());
     n1.cli().ok(words("service create --name far --update-monitor 1s --process -- sleep 600"));
     user.run("skein context create far --host ssh://root@node && skein context use far").ok();
     // This takes several connections, and ends only if the end of the input arrives.
@@ -240,13 +241,26 @@ final class DockerStoryTest {
         .contains("far");
     assertThat(user.run("far/docker ps").failed().err()).contains("Docker is not installed");
 
+    // Neither side keeps a process for a stream that was interrupted.
+    user.run(
+            """
+            skein -H ssh://root@node%s events --since 1h >events 2>errors &
+            until [ -s events ]; do sleep 0.1; done; kill $!; wait $!; [ ! -s errors ]
+            """
+                .formatted(socket))
+        .ok();
+    Await.soon(
+        "ssh and dial-stdio have ended",
+        () ->
+            assertThat(user.run("ps -ww -eo args").ok().text())
+                .doesNotContain(socket + " system", socket + "' system"));
+
     var absent = user.run("skein -H ssh://root@node/no/socket service rm far");
     assertThat(absent.code()).isEqualTo(125);
     assertThat(absent.err()).contains("unix:///no/socket", "No daemon answers this user");
     var refused = user.run("skein -H ssh://no-such-user@node service rm far");
     assertThat(refused.code()).isEqualTo(125);
     assertThat(refused.err()).contains("Permission denied", "ssh could not log in");
-    var socket = n1.host().substring("unix://".length());
     user.run("skein -H ssh://root@node" + socket + " service rm far").ok();
   }
 

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.Optional;
 
 /// `skein system dial-stdio`, the far end of `ssh://`.
 public final class DialStdio {
@@ -36,11 +37,32 @@ public final class DialStdio {
               context.preferThisMachine();
               try (EngineClient client = context.client()) {
                 EngineClient.Duplex daemon = client.raw();
-                Thread.ofPlatform().daemon().start(() -> send(daemon.sent()));
+                Thread.ofPlatform()
+                    .daemon()
+                    .start(() -> sendUntilCallerEnds(client, daemon.sent()));
                 receive(daemon.received(), context);
               }
               return ExitCode.SUCCESS;
             });
+  }
+
+  /// The end of the input may be only half a close, and a silent stream would never notice that the
+  /// client has gone.
+  private static void sendUntilCallerEnds(EngineClient client, OutputStream daemon) {
+    Optional<ProcessHandle> caller = ProcessHandle.current().parent();
+    // A shell between sshd and this process would wait for it.
+    if (caller.flatMap(it -> it.info().command()).orElse("").matches(".*/[a-z]{0,3}sh")) {
+      caller = caller.flatMap(ProcessHandle::parent);
+    }
+    send(daemon);
+    if (caller.isPresent()) {
+      caller.get().onExit().join();
+      try {
+        client.close();
+      } catch (IOException e) {
+        // Nobody is left to tell.
+      }
+    }
   }
 
   private static void send(OutputStream daemon) {

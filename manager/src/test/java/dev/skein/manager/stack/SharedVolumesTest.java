@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_HEALTH
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -207,5 +208,16 @@ class SharedVolumesTest extends StackWorld {
     deployed();
 
     assertThat(nodes("two")).contains("b");
+  }
+
+  @Test
+  void aStackOfDockersClientAloneIsSpread() throws Exception {
+    for (var name : List.of("app", "web")) {
+      mount(name, "code");
+      createByHand(spec(name).clone().putLabels(Stacks.LABEL, "shop"));
+    }
+    world.passWorking(ofSeconds(10));
+
+    assertThat(nodes("app", "web")).containsExactlyInAnyOrder("a", "b");
   }
 }

@@ -50,7 +50,8 @@ public final class Sharers {
     var own = occupancy.requirementsOf(group, state);
     var service = own.volumes().isEmpty() ? null : state.service(group.serviceId());
     var stack = service == null ? "" : Stacks.owner(Kinds.SERVICE, service);
-    if (service == null || stack.isEmpty()) {
+    // Stacks that only Docker's client has deployed may rely on a volume for each node.
+    if (service == null || state.byName(Kinds.STACK, stack) == null) {
       return null;
     }
     var sharers =

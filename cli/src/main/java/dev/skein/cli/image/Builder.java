@@ -3,6 +3,7 @@ package dev.skein.cli.image;
 import com.google.gson.JsonElement;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.host.process.Programs;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The user's Docker, Podman or Buildah.
@@ -48,7 +48,8 @@ record Builder(Kind kind, Tool tool) {
     var directory = workspace.directoryIn(scratch);
     var reasons = new ArrayList<String>();
     for (var name : chosen.isEmpty() ? NAMES : List.of(chosen)) {
-      var program = program(name, environment);
+      var path = name.contains("/") ? "/" : environment.getOrDefault("PATH", "");
+      var program = Programs.find(name, path).orElse(null);
       var builder =
           program == null ? null : working(new Tool(program, environment, workspace, directory));
       if (builder != null && choice.takes(builder)) {
@@ -68,18 +69,6 @@ record Builder(Kind kind, Tool tool) {
     Missing(String reasons) {
       super(reasons);
     }
-  }
-
-  private static @Nullable Path program(String name, Map<String, String> environment) {
-    return Stream.of(
-            name.contains("/")
-                ? new String[] {"/"}
-                : environment.getOrDefault("PATH", "").split(":"))
-        .filter(directory -> directory.startsWith("/"))
-        .map(directory -> Path.of(directory).resolve(name))
-        .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
-        .findFirst()
-        .orElse(null);
   }
 
   /// Docker's client may have no daemon, or be pointed at Skein while the machine's own Docker can

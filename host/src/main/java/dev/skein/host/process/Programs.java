@@ -30,11 +30,15 @@ public final class Programs {
 
   /// A program's file, in `PATH` or the system's directories.
   public static Optional<Path> find(String name) {
-    var path = System.getenv().getOrDefault("PATH", "") + ":/usr/sbin:/sbin:/usr/bin:/bin";
+    return find(name, System.getenv().getOrDefault("PATH", "") + ":/usr/sbin:/sbin:/usr/bin:/bin");
+  }
+
+  /// A program's file in the absolute directories of a search path.
+  public static Optional<Path> find(String name, String path) {
     return Stream.of(path.split(":"))
         .filter(directory -> directory.startsWith("/"))
         .map(directory -> Path.of(directory).resolve(name))
-        .filter(Files::isExecutable)
+        .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
         .findFirst();
   }
 

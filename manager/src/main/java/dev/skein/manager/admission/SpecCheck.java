@@ -13,6 +13,9 @@ public final class SpecCheck {
   /// A config's data must be smaller.
   public static final int CONFIG_BYTES = 1_000 << 10;
 
+  /// Maximum number of services in a stack.
+  public static final int STACK_SERVICES = 500;
+
   private SpecCheck() {}
 
   /// The first reason for which managers would refuse a spec.

@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.ShippedMounts;
+import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
@@ -45,7 +46,7 @@ import java.util.stream.Stream;
 /// and stays. New data becomes versions that have no name yet.
 final class Draft {
   /// The services of a stack.
-  static final int SERVICES_MAX = 500;
+  static final int SERVICES_MAX = SpecCheck.STACK_SERVICES;
 
   private final ClusterState state;
   private final DeployStackRequest request;

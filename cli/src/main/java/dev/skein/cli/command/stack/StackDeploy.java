@@ -92,15 +92,12 @@ final class StackDeploy {
     var problems = new Problems();
     var project =
         ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
-    var conversion =
-        project == null
-            ? null
-            : Conversion.of(project, given.isEmpty() ? project.name() : given, problems);
+    var conversion = project == null ? null : Conversion.of(project, problems);
     ComposeFlags.report(context, problems);
-    var stack = given.isEmpty() ? requireNonNull(project).name() : given;
+    var stack = requireNonNull(project).name();
     var request = request(arguments, stack, requireNonNull(conversion), chosen);
     if (words.size() == 1 && !arguments.has("compose-file")) {
-      refuseServiceAsStack(client, requireNonNull(project), request);
+      refuseServiceAsStack(client, project, request);
     }
 
     adviseOnLocalCluster(context, client, request);

@@ -25,9 +25,6 @@ import java.util.TreeMap;
 final class Stacks {
   static final String PATH = "/skein/v1/stacks";
 
-  /// The label by which both clients find the objects of a stack.
-  static final String NAMESPACE = "com.docker.stack.namespace";
-
   static final Naming NAMING = new Naming(PATH, "Name");
 
   private Stacks() {}
@@ -54,7 +51,7 @@ final class Stacks {
 
   /// The value of a `label` filter for a stack's objects.
   static String label(String stack) {
-    return NAMESPACE + "=" + stack;
+    return Conversion.STACK_LABEL + "=" + stack;
   }
 
   static List<Service> services(EngineClient client, String stack) throws IOException {

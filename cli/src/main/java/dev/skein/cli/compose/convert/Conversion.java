@@ -4,6 +4,7 @@ import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.image.Build;
 import dev.skein.cli.image.Shipment;
+import dev.skein.manager.admission.SpecCheck;
 import dev.skein.proto.v1.StackContent;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -13,12 +14,27 @@ import java.util.regex.Pattern;
 /// @param content names a built image by its [Build]'s first tag, and shipped files by their
 ///     [Shipment]'s tag
 public record Conversion(StackContent content, List<Build> builds, List<Shipment> shipments) {
+  /// The label by which both clients find the objects of a stack.
+  public static final String STACK_LABEL = "com.docker.stack.namespace";
+
+  /// The label with a service's image as the file names it.
+  public static final String IMAGE_LABEL = "com.docker.stack.image";
+
   /// Stands between a service's name and the number of a step of its `pre_start`.
   public static final String HOOK = "-pre-";
 
-  /// Converts a project. The result is incomplete if `problems` then has errors.
-  public static Conversion of(Project project, String stack, Problems problems) {
-    return new Converter(project, stack, problems).convert();
+  /// Converts a project to the stack of its name. The result is incomplete if `problems` then has
+  /// errors.
+  public static Conversion of(Project project, Problems problems) {
+    var root = Setting.root(project.root(), problems);
+    // Checked first, because some rules compare each service with all others.
+    var services = root.get("services");
+    if (services.entries().size() > SpecCheck.STACK_SERVICES) {
+      services.error(
+          "a stack has at most " + SpecCheck.STACK_SERVICES + " services: split the project");
+      return new Conversion(StackContent.getDefaultInstance(), List.of(), List.of());
+    }
+    return new Converter(new Namespace(project), root).convert();
   }
 
   /// How the name of the image or volume for a path of the project ends.

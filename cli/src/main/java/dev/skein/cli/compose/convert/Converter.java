@@ -1,7 +1,5 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.cli.compose.model.Problems;
-import dev.skein.cli.compose.model.Project;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.model.ComposeOnly;
 import dev.skein.proto.v1.Dependency;
@@ -34,17 +32,16 @@ final class Converter {
   private final StackMounts mounts;
   private final ServiceLinks links;
 
-  Converter(Project project, String stack, Problems problems) {
-
-    namespace = new Namespace(stack, project);
-    root = Setting.root(project.root(), problems);
+  Converter(Namespace namespace, Setting root) {
+    this.namespace = namespace;
+    this.root = root;
     images = new StackBuilds(namespace, root);
     networks = new StackNetworks(namespace, root.get("networks"));
     secrets = new StackFiles(namespace, root.get("secrets"), SpecCheck.SECRET_BYTES);
     configs = new StackFiles(namespace, root.get("configs"), SpecCheck.CONFIG_BYTES);
     binds = new RelativeBinds(namespace, root);
     mounts = new StackMounts(namespace, root, binds);
-    links = new ServiceLinks(stack, root.get("services"));
+    links = new ServiceLinks(namespace.stack(), root.get("services"));
   }
 
   Conversion convert() {
@@ -89,7 +86,7 @@ final class Converter {
         ServiceSpec.newBuilder()
             .setName(Conversion.serviceName(namespace.stack(), service.name()))
             .putAllLabels(namespace.labels(service.get("deploy").get("labels").pairs()))
-            .putLabels(Namespace.IMAGE_LABEL, image);
+            .putLabels(Conversion.IMAGE_LABEL, image);
     var container =
         ContainerKeys.map(service, namespace.project().directory())
             .setImage(images.resolve(image))
@@ -158,7 +155,7 @@ final class Converter {
     task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
     task.getNetworksBuilderList().forEach(NetworkAttachmentConfig.Builder::clearAliases);
     var container = task.getContainerSpecBuilder();
-    var written = hook.get("image").textOr(service.getLabelsOrDefault(Namespace.IMAGE_LABEL, ""));
+    var written = hook.get("image").textOr(service.getLabelsOrDefault(Conversion.IMAGE_LABEL, ""));
     var image = images.resolve(written);
     container
         .setUser(
@@ -184,7 +181,7 @@ final class Converter {
     }
     return ServiceSpec.newBuilder()
         .setName(name)
-        .putAllLabels(namespace.labels(Map.of(Namespace.IMAGE_LABEL, written)))
+        .putAllLabels(namespace.labels(Map.of(Conversion.IMAGE_LABEL, written)))
         .setTaskTemplate(task)
         .setMode(mode)
         .putAllShippedFrom(service.getShippedFromMap())

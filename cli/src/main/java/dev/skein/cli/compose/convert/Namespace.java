@@ -6,18 +6,14 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /// The names and labels that make objects part of a stack, as Docker's client writes them.
-record Namespace(String stack, Project project) {
-  static final String LABEL = "com.docker.stack.namespace";
-  static final String IMAGE_LABEL = "com.docker.stack.image";
+record Namespace(Project project) {
+  String stack() {
+    return project.name();
+  }
 
   /// The name in the cluster of a network, volume, secret or config.
   String name(Setting declared) {
-    var name = declared.get("name").text();
-    if (isExternal(declared)) {
-      return name.isEmpty() ? declared.name() : name;
-    }
-    var usual = name.isEmpty() || name.equals(project.name() + "_" + declared.name());
-    return usual ? stack + "_" + declared.name() : name;
+    return declared.get("name").textOr(stack() + "_" + declared.name());
   }
 
   static boolean isExternal(Setting declared) {
@@ -26,7 +22,7 @@ record Namespace(String stack, Project project) {
 
   Map<String, String> labels(Map<String, String> own) {
     var labels = new TreeMap<>(own);
-    labels.put(LABEL, stack);
+    labels.put(Conversion.STACK_LABEL, stack());
     return labels;
   }
 

@@ -141,21 +141,14 @@ final class Setting {
     return read(Flag::readUnsigned);
   }
 
+  /// A number that the schema has checked.
   Optional<Long> integer() {
-    return read(
-        text -> {
-          require(text.matches("-?[0-9]{1,18}"), "must be a whole number");
-          return Long.valueOf(text);
-        });
+    return read(Long::valueOf);
   }
 
-  /// Permission bits.
+  /// Permission bits that the schema has checked.
   Optional<Integer> mode() {
-    return read(
-        text -> {
-          require(text.matches("[0-9]{1,5}"), "must be a mode such as 0440");
-          return Integer.valueOf(text);
-        });
+    return read(Integer::valueOf);
   }
 
   Optional<Duration> duration() {

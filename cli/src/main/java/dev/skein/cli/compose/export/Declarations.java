@@ -1,5 +1,8 @@
 package dev.skein.cli.compose.export;
 
+import static dev.skein.cli.compose.convert.Conversion.IMAGE_LABEL;
+import static dev.skein.cli.compose.convert.Conversion.STACK_LABEL;
+
 import com.google.protobuf.ByteString;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
@@ -18,7 +21,6 @@ import java.util.TreeSet;
 /// Collects the networks, volumes, secrets and configs that services use, for the top of the file.
 final class Declarations {
 
-  private static final String NAMESPACE = "com.docker.stack.namespace";
   private static final long USUAL_MODE = 0444;
 
   /// Swarm adds this option to each network.
@@ -101,12 +103,12 @@ final class Declarations {
   /// The labels of an object, without those that a deployment adds.
   Map<String, String> labels(Fields object) {
     var labels = object.pairs("Labels");
-    labels.keySet().removeAll(List.of(NAMESPACE, "com.docker.stack.image", ComposeOnly.LABEL));
+    labels.keySet().removeAll(List.of(STACK_LABEL, IMAGE_LABEL, ComposeOnly.LABEL));
     return labels;
   }
 
   private boolean isOwn(Fields object) {
-    return object.at("Labels").peek(NAMESPACE).equals(stack);
+    return object.at("Labels").peek(STACK_LABEL).equals(stack);
   }
 
   private static Block external() {
@@ -252,7 +254,7 @@ final class Declarations {
     for (var section : List.of(networks, secrets, configs)) {
       var unused = new TreeSet<String>();
       for (var each :
-          client.list(Query.of("/" + section.title).filter("label", NAMESPACE + "=" + stack))) {
+          client.list(Query.of("/" + section.title).filter("label", STACK_LABEL + "=" + stack))) {
         var object = new Fields(each.getAsJsonObject());
         unused.add((section == networks ? object : object.at("Spec")).text("Name"));
       }

@@ -2,7 +2,6 @@ package dev.skein.cli.compose.read;
 
 import dev.skein.cli.compose.read.Type.Field;
 import dev.skein.cli.compose.read.Type.Kind;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -10,7 +9,7 @@ import java.util.Locale;
 import java.util.Map;
 
 /// The keys of the Compose Specification, with the types of their long forms.
-public final class ComposeSchema {
+final class ComposeSchema {
   /// `name = TYPE` gives a type a name, and `name: FIELD...` declares a record. A field is
   /// `key[!][+][:TYPE][=DEFAULT]`: `!` means required, `+` prints a zero value, and the type is
   /// `text` unless given. A type is a [Kind], an earlier name, `a|b`, `[TYPE]` or `{TYPE}`.
@@ -123,24 +122,6 @@ public final class ComposeSchema {
   static final Type SERVICE = FILE.child("services").item();
 
   private ComposeSchema() {}
-
-  /// Every key, as a path such as `services.*.deploy` or `services.*.ports.*.target`. A `*` stands
-  /// for a name or for an item of a list.
-  public static List<String> keys() {
-    var keys = new ArrayList<String>();
-    collect(FILE, "", keys);
-    return keys;
-  }
-
-  private static void collect(Type type, String prefix, List<String> keys) {
-    if (type.element() != null) {
-      collect(type.item(), prefix + "*.", keys);
-    }
-    for (var field : type.fields().entrySet()) {
-      keys.add(prefix + field.getKey());
-      collect(field.getValue().type(), prefix + field.getKey() + ".", keys);
-    }
-  }
 
   private static Type parse() {
     var named = new HashMap<String, Type>();

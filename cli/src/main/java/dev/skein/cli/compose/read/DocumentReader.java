@@ -1,13 +1,10 @@
 package dev.skein.cli.compose.read;
 
-import static dev.skein.cli.compose.read.Values.child;
 import static dev.skein.cli.compose.read.Values.entries;
 import static dev.skein.cli.compose.read.Values.items;
-import static dev.skein.cli.compose.read.Values.put;
 import static dev.skein.cli.compose.read.Values.text;
 
 import dev.skein.cli.compose.model.Place;
-import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Value;
 import dev.skein.cli.compose.model.Value.Empty;
 import dev.skein.cli.compose.model.Value.Mapping;
@@ -35,9 +32,6 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 /// Turns the YAML of one file into checked values in their long forms. A value with an error is
 /// left out, and so is an item of a list with any error in it.
 final class DocumentReader {
-  /// Says in a printed file that a bind's absolute source was written as a relative path.
-  static final String PRINTED_RELATIVE = "x-relative";
-
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9._-]+");
 
   /// The maps of a project's named things.
@@ -51,6 +45,7 @@ final class DocumentReader {
   private final String file;
   private final Path directory;
   private final Map<String, String> variables;
+  private final RecordRules rules;
 
   /// @param directory the base of relative paths
   DocumentReader(Reading reading, String file, Path directory, Map<String, String> variables) {
@@ -58,6 +53,7 @@ final class DocumentReader {
     this.file = file;
     this.directory = directory;
     this.variables = variables;
+    rules = new RecordRules(reading, directory, variables);
   }
 
   Mapping read(Node root) {
@@ -144,11 +140,12 @@ final class DocumentReader {
       var expanded = ShortForms.expanded(type, text, place);
       if (expanded != null) {
         reading.spend(expanded);
-        return expanded instanceof Mapping record ? finished(record, type, key) : expanded;
+        return expanded instanceof Mapping record ? rules.finished(record, type, key) : expanded;
       }
       var kind = type.kind();
       var isPath = kind == Kind.PATH || (kind == Kind.CONTEXT && !Scalars.isRemote(text));
-      return new Scalar(place, isPath ? path(text) : Scalars.checked(type, text));
+      return new Scalar(
+          place, isPath ? Scalars.path(text, directory, variables) : Scalars.checked(type, text));
     } catch (IllegalArgumentException e) {
       var maybeSecret =
           type.kind() == Kind.MAP || List.of("command", "secret").contains(type.name());
@@ -157,10 +154,6 @@ final class DocumentReader {
       reading.error(place, key, what + (empty ? " is empty: " : " is invalid: ") + e.getMessage());
       return null;
     }
-  }
-
-  private String path(String text) {
-    return Scalars.path(text, directory, variables);
   }
 
   private @Nullable Value sequence(SequenceNode node, Type type, String key, Place place) {
@@ -288,7 +281,7 @@ final class DocumentReader {
         add(name, tuple.getValueNode(), type, below, at, mapping);
       }
     }
-    return finished(mapping, type, key);
+    return rules.finished(mapping, type, key);
   }
 
   private void add(String name, Node node, Type type, String key, Place place, Mapping mapping) {
@@ -298,7 +291,7 @@ final class DocumentReader {
     }
     var isRecord = type.kind() == Kind.RECORD;
     if (isRecord && !name.startsWith("x-") && !type.fields().containsKey(name)) {
-      unknown(name, type, key, place);
+      rules.unknown(name, type, key, place);
       return;
     }
     if (NAMED.contains(type.item().name()) && !NAME.matcher(name).matches()) {
@@ -316,89 +309,5 @@ final class DocumentReader {
       reading.replacing(value);
     }
     mapping.entries().put(name, isRecord ? value : entry(name, value, type));
-  }
-
-  private void unknown(String name, Type type, String key, Place place) {
-    var otherwise = "remove it, or begin it with x-";
-    if (type.name().equals("file")) {
-      otherwise = "a service belongs below \"services:\", and an extension begins with x-";
-    }
-    var advice = reading.advice(name, type.fields().keySet(), otherwise);
-    for (var other : List.of(ComposeSchema.SERVICE.child("deploy"), ComposeSchema.SERVICE)) {
-      if (advice.equals(otherwise) && other.fields().containsKey(name)) {
-        advice =
-            "it belongs directly below "
-                + (other.name().equals("deploy") ? "\"deploy:\"" : "a service");
-      }
-    }
-    if (name.indexOf('\u00a0') >= 0) {
-      advice = "replace its no-break spaces";
-    }
-    if (List.of("build", "grant", "bind", "copy", "tmpfs").contains(type.name())) {
-      reading.tolerate(place, key, "unknown key: " + advice);
-    } else {
-      reading.error(place, key, "unknown key: " + advice);
-    }
-  }
-
-  /// Applies the rules that concern several keys of a record.
-  private @Nullable Value finished(Mapping record, Type type, String key) {
-    try {
-      switch (type.name()) {
-        case "mount" -> finishMount(record, key);
-        case "port" -> {
-          if (child(record, "host_ip") != null && !text(record, "host_ip").contains("$")) {
-            put(record, "host_ip", ShortForms.address(text(record, "host_ip")));
-          }
-        }
-        case "network", "volume", "secret", "config" -> finishResource(record);
-        default -> {}
-      }
-      return record;
-    } catch (IllegalArgumentException e) {
-      reading.error(record.place(), key, String.valueOf(e.getMessage()));
-      return null;
-    }
-  }
-
-  private void finishMount(Mapping mount, String key) {
-    if (mount.entries().remove(ShortForms.UNKNOWN_OPTION) != null) {
-      reading.warn(mount.place(), key, "an unknown option is ignored: write ro, rw, z or nocopy");
-    }
-    var target = text(mount, "target");
-    if (target.startsWith("/")) {
-      put(mount, "target", Scalars.cleaned(target));
-    }
-    var source = text(mount, "source");
-    var printedRelative = mount.entries().remove(PRINTED_RELATIVE);
-    if (!text(mount, "type").equals("bind")
-        || (reading.options.skipInterpolation() && source.contains("$"))) {
-      return;
-    }
-    if (source.isEmpty()) {
-      throw new IllegalArgumentException("a bind needs a source: write its path");
-    }
-    put(mount, "source", path(source));
-    // A home directory is no part of the project, and may hold credentials: it is not shipped.
-    var inProject = !Scalars.isAbsolute(source) && !source.matches("~(/.*)?");
-    if (inProject || text(printedRelative).equals("true")) {
-      put(mount, Project.RELATIVE, "true");
-    }
-  }
-
-  private void finishResource(Mapping resource) {
-    if (child(resource, "external") instanceof Mapping external) {
-      var name = external.entries().get("name");
-      var other = name == null ? null : resource.entries().put("name", name);
-      if (other != null && !text(other).equals(text(name))) {
-        throw new IllegalArgumentException("name and external.name differ: write only name");
-      }
-      put(resource, "external", "true");
-    }
-    var options = child(resource, "driver_opts");
-    var device = text(options, "device");
-    if (options != null && text(options, "o").equals("bind") && device.matches("[.~].*")) {
-      put(options, "device", path(device));
-    }
   }
 }

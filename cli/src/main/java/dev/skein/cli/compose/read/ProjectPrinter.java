@@ -146,7 +146,7 @@ public final class ProjectPrinter {
       if (entry.getKey().startsWith("x-")) {
         object.add(entry.getKey(), tree(entry.getValue(), Type.ANY));
       } else if (entry.getKey().equals(Project.RELATIVE) && !json) {
-        object.addProperty(DocumentReader.PRINTED_RELATIVE, true);
+        object.addProperty(RecordRules.PRINTED_RELATIVE, true);
       }
     }
     if (type.name().equals("bind") && text(mapping, "create_host_path").equals("true")) {

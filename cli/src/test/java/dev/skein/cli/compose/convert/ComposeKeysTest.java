@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.model.Value;
-import dev.skein.cli.compose.read.ComposeSchema;
+import dev.skein.cli.compose.read.SchemaKeys;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -249,7 +249,7 @@ class ComposeKeysTest {
     var documented = documented();
     var expected = new TreeMap<String, String>();
     var found = new TreeMap<String, String>();
-    for (var key : ComposeSchema.keys()) {
+    for (var key : SchemaKeys.all()) {
       var row = key;
       // The keys of the top level and of a service need a row of their own.
       while (!documented.containsKey(row) && !row.matches("(services\\.\\*\\.)?\\w+")) {
@@ -261,7 +261,7 @@ class ComposeKeysTest {
     found.entrySet().removeIf(entry -> expected.remove(entry.getKey(), entry.getValue()));
     assertThat(found).isEqualTo(expected);
     assertThat(documented.keySet().stream().map(key -> key.split(":", -1)[0]))
-        .isSubsetOf(ComposeSchema.keys());
+        .isSubsetOf(SchemaKeys.all());
   }
 
   private static String treatment(String key, Project project, Converted whole) {

@@ -25,7 +25,7 @@ record Converted(Conversion conversion, List<String> errors, List<String> warnin
 
   static Converted of(Project project) {
     var problems = new Problems();
-    var conversion = Conversion.of(project, "shop", problems);
+    var conversion = Conversion.of(project, problems);
     return new Converted(
         conversion,
         problems.errors(),

@@ -43,7 +43,7 @@ class ExportTest {
     var problems = new Problems();
     var loaded = ComposeFiles.load(ComposeOptions.in(project, Map.of()), problems);
     assertThat(problems.errors()).isEmpty();
-    var content = Conversion.of(Objects.requireNonNull(loaded), "shop", problems).content();
+    var content = Conversion.of(Objects.requireNonNull(loaded), problems).content();
     assertThat(problems.errors()).isEmpty();
     return content;
   }

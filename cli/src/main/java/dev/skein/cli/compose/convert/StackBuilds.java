@@ -97,7 +97,10 @@ final class StackBuilds {
       tags.add(ImageName.parse(tag).familiar());
     }
     var first = byTag.get(ImageName.parse(tags.getFirst()));
-    var build = build(service, first == null ? List.copyOf(tags) : first.tags());
+    var build =
+        build(
+            service,
+            first != null && first.tags().containsAll(tags) ? first.tags() : List.copyOf(tags));
     if (build.equals(first)) {
       return;
     }
@@ -118,13 +121,11 @@ final class StackBuilds {
     given.get("args").entries().stream()
         .filter(Setting::isSet)
         .forEach(arg -> args.put(arg.name(), arg.text()));
-    var contexts = given.get("additional_contexts").pairs();
-    contexts.replaceAll(
-        (_, source) ->
-            source.startsWith(SERVICE)
-                ? "docker-image://"
-                    + written(root.get("services").get(source.substring(SERVICE.length())))
-                : source);
+    var contexts = new TreeMap<String, String>();
+    given
+        .get("additional_contexts")
+        .entries()
+        .forEach(each -> contexts.put(each.name(), context(each)));
     var platform = service.get("platform").text();
     var always =
         service.get("pull_policy").text().equals("build")
@@ -141,6 +142,18 @@ final class StackBuilds {
         secrets(given.get("secrets")),
         options(given),
         always);
+  }
+
+  /// An additional context, as builders take it.
+  private String context(Setting given) {
+    if (!given.text().startsWith(SERVICE)) {
+      return given.text();
+    }
+    var other = root.get("services").get(given.text().substring(SERVICE.length()));
+    if (!other.isSet()) {
+      given.error("there is no service " + other.name() + ": name one of an active profile");
+    }
+    return "docker-image://" + written(other);
   }
 
   /// "" for an inline one. Like the builders, takes another usual name if there is no `Dockerfile`.

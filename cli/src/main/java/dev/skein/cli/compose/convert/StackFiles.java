@@ -11,8 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /// Maps the secrets or the configs of a project. Only those that services use go to the cluster, so
@@ -22,6 +24,9 @@ final class StackFiles {
   private final Setting declared;
   private final int bytesLimit;
   private final Map<String, ConfigSpec> used = new TreeMap<>();
+
+  /// The keys of those that are in `used`.
+  private final Set<String> read = new HashSet<>();
 
   /// A file of a task.
   record Reference(String name, FileTarget file) {}
@@ -47,7 +52,7 @@ final class StackFiles {
       var object = declared.get(source);
       var name = namespace.name(object);
       if (!Namespace.isExternal(object)) {
-        used.computeIfAbsent(name, _ -> spec(object, name));
+        add(object, name);
       }
       // The short form has the full path in a project, and only the name from Docker's client.
       var target = given.get("target").textOr(source);
@@ -62,6 +67,15 @@ final class StackFiles {
     }
     references.sort(Comparator.comparing(Reference::name));
     return references;
+  }
+
+  private void add(Setting object, String name) {
+    if (read.add(object.name())) {
+      var spec = spec(object, name);
+      if (!used.computeIfAbsent(name, _ -> spec).equals(spec)) {
+        object.error("another one is named " + name + " too, and differs: rename one");
+      }
+    }
   }
 
   private static String owner(Setting id) {

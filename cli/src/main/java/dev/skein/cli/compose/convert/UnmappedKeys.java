@@ -30,9 +30,11 @@ final class UnmappedKeys {
     ignore("", "attach", "`skein stack logs` shows the logs");
     ignore("", "blkio_config storage_opt", "a task's disk has no limits");
     ignore("", "cgroup_parent oom_kill_disable", "nodes manage the cgroups of tasks");
-    ignore("", "cpu_count cpu_percent cpu_shares cpuset", "limit processor time with cpus");
+    ignore("", "cpu_count cpu_percent cpu_shares", "limit processor time with cpus");
+    ignoreValue(SERVICE + "cpuset", ".+", "limit processor time with cpus");
     ignore("", "cpu_rt_period cpu_rt_runtime", "tasks have no real-time scheduling");
-    ignore("", "mem_swappiness memswap_limit", "limit memory with mem_limit");
+    ignore("", "memswap_limit", "limit memory with mem_limit");
+    ignoreValue(SERVICE + "mem_swappiness", ".+", "limit memory with mem_limit");
     ignore("", "develop", "deploy again after a change");
     ignore("", "device_cgroup_rules", "list each device under devices");
     ignore("", "domainname", "write the full name in hostname");
@@ -128,9 +130,11 @@ final class UnmappedKeys {
       }
       for (var entry : item.entries()) {
         var key = (path.isEmpty() ? "" : path + ".") + (NAMED.contains(path) ? "*" : entry.name());
-        if (key.endsWith(SkeinKeys.KEY) && !key.equals(SERVICE + SkeinKeys.KEY)) {
+        // Other extensions hold anything, often the anchors that services merge.
+        var isExtension = !NAMED.contains(path) && entry.name().startsWith("x-");
+        if (isExtension && entry.name().equals(SkeinKeys.KEY) && !path.equals("services.*")) {
           entry.warn("has no effect here: write it directly under a service");
-        } else if (!entry.items().isEmpty() && !applyRule(entry, key)) {
+        } else if (!isExtension && !entry.items().isEmpty() && !applyRule(entry, key)) {
           walk(entry, key);
         }
       }

@@ -54,6 +54,12 @@ record RecordRules(Reading reading, Path directory, Map<String, String> variable
             put(record, "host_ip", ShortForms.address(text(record, "host_ip")));
           }
         }
+        case "build" -> {
+          // It stays relative, but must be a path.
+          if (!text(record, "dockerfile").isEmpty()) {
+            var _ = Scalars.path(text(record, "dockerfile"), directory, variables);
+          }
+        }
         case "network", "volume", "secret", "config" -> finishResource(record);
         default -> {}
       }

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.cli.compose.model.Problems;
+import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.image.Build;
 import dev.skein.cli.image.Shipment;
 import dev.skein.model.ComposeOnly;
@@ -24,6 +27,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -182,6 +186,100 @@ class ConversionTest {
         .singleElement()
         .asString()
         .startsWith("compose.yaml:2: services.a" + error);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"cpuset", "mem_swappiness"})
+  void aZeroThatAsksForSomethingGetsAWarning(String key) throws IOException {
+    assertThat(service(key + ": 0").warnings())
+        .singleElement()
+        .asString()
+        .contains(key + ": has no effect");
+  }
+
+  @Test
+  void anAnchorMayHoldSkeinsKeys() throws IOException {
+    var converted =
+        convert(
+            """
+            x-common: &common {image: a, x-skein: {canary: 1}}
+            services: {a: {<<: *common, deploy: {x-skein: {canary: 2}}}}
+            """);
+    assertThat(converted.spec("a").getUpdateConfig().getCanary()).isEqualTo(1);
+    assertThat(converted.warnings())
+        .singleElement()
+        .asString()
+        .contains("services.a.deploy.x-skein: has no effect here");
+  }
+
+  @Test
+  void aLimitMayBeTheLargestNumber() throws IOException {
+    assertThat(
+            service("ulimits: {memlock: " + Long.MAX_VALUE + "}")
+                .container("a")
+                .getUlimits(0)
+                .getHard())
+        .isEqualTo(Long.MAX_VALUE);
+  }
+
+  @Test
+  void twoSecretsOfOneNameMustBeTheSame() throws IOException {
+    write("same", "hush");
+    write("other", "different");
+    var yaml =
+        """
+        services: {a: {image: a, secrets: [one]}, b: {image: b, secrets: [two]}}
+        secrets: {one: {name: key, environment: TOKEN}, two: {name: key, file: %s}}
+        """;
+    assertThat(convert(yaml.formatted("same")).errors()).isEmpty();
+    assertThat(convert(yaml.formatted("other")).errors())
+        .containsExactly(
+            "compose.yaml:2: secrets.two: another one is named key too, and differs: rename one");
+  }
+
+  @Test
+  void noPartOfABuildIsDropped() throws IOException {
+    write("Dockerfile", "FROM scratch");
+    assertThat(service("build: {additional_contexts: {base: 'service:gone'}}").errors())
+        .singleElement()
+        .asString()
+        .startsWith(
+            "compose.yaml:2: services.a.build.additional_contexts.base: there is no service gone");
+    assertThat(
+            convert("services: {a: {image: a, build: .}, b: {image: a, build: {tags: [b]}}}")
+                .errors())
+        .singleElement()
+        .asString()
+        .contains("another service builds a:latest differently");
+  }
+
+  @Test
+  void aPathThatCannotExistIsAnError() throws IOException {
+    write(
+        "compose.yaml",
+        """
+        services:
+          a: {build: {dockerfile: "a\\0"}}
+          b: {image: b, volumes: [{type: bind, source: "C:/a", target: /a, x-relative: true}]}
+        """);
+    var problems = new Problems();
+    var project = ComposeFiles.load(ComposeOptions.in(directory, Map.of()), problems);
+    var _ = Conversion.of(Objects.requireNonNull(project), problems);
+    assertThat(problems.errors())
+        .satisfiesExactly(
+            error -> assertThat(error).isEqualTo("compose.yaml:2: services.a.build: write a path"),
+            error -> assertThat(error).startsWith("compose.yaml:3: services.b.volumes[0]: "));
+  }
+
+  @Test
+  void tooManyServicesAreRefusedBeforeTheyAreCompared() throws IOException {
+    var yaml = new StringBuilder("services:\n");
+    for (var i = 0; i < 5000; i++) {
+      yaml.append("  s%d: {image: a, volumes_from: [s%d]}\n".formatted(i, i + 1));
+    }
+    assertThat(convert(yaml + "  s5000: {image: a}").errors())
+        .containsExactly(
+            "compose.yaml:1: services: a stack has at most 500 services: split the project");
   }
 
   @Test

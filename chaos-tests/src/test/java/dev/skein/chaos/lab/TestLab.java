@@ -48,6 +48,7 @@ public final class TestLab extends Lab implements AutoCloseable {
   /// @param containers whether the nodes get a [Sandbox], which needs root
   /// @param swarm the swarm's spec, in the format of Docker's API
   /// @param environment variables for each daemon
+  /// @param options further options for each daemon
   public record Plan(
       int managers,
       int workers,
@@ -55,38 +56,46 @@ public final class TestLab extends Lab implements AutoCloseable {
       boolean clocks,
       boolean containers,
       JsonObject swarm,
-      Map<String, String> environment) {
+      Map<String, String> environment,
+      List<String> options) {
 
     /// Isolated nodes with the swarm's defaults.
     public static Plan of(int managers, int workers) {
-      return new Plan(managers, workers, true, false, false, new JsonObject(), Map.of());
+      return new Plan(managers, workers, true, false, false, new JsonObject(), Map.of(), List.of());
     }
 
     /// A copy with adjustable clocks.
     public Plan withClocks() {
-      return new Plan(managers, workers, isolated, true, containers, swarm, environment);
+      return new Plan(managers, workers, isolated, true, containers, swarm, environment, options);
     }
 
     /// A copy whose nodes can run containers.
     public Plan withContainers() {
-      return new Plan(managers, workers, isolated, clocks, true, swarm, environment);
+      return new Plan(managers, workers, isolated, clocks, true, swarm, environment, options);
     }
 
     /// A copy whose nodes have their own network and disk, or not.
     public Plan withIsolation(boolean own) {
-      return new Plan(managers, workers, own, clocks, containers, swarm, environment);
+      return new Plan(managers, workers, own, clocks, containers, swarm, environment, options);
     }
 
     /// A copy with another spec of the swarm.
     public Plan withSwarm(JsonObject spec) {
-      return new Plan(managers, workers, isolated, clocks, containers, spec, environment);
+      return new Plan(managers, workers, isolated, clocks, containers, spec, environment, options);
     }
 
     /// A copy with another variable for each daemon.
     public Plan with(String variable, String value) {
       var more = new HashMap<>(environment);
       more.put(variable, value);
-      return new Plan(managers, workers, isolated, clocks, containers, swarm, Map.copyOf(more));
+      return new Plan(
+          managers, workers, isolated, clocks, containers, swarm, Map.copyOf(more), options);
+    }
+
+    /// A copy with other options for each daemon.
+    public Plan withOptions(String... words) {
+      return new Plan(
+          managers, workers, isolated, clocks, containers, swarm, environment, List.of(words));
     }
   }
 
@@ -123,6 +132,7 @@ public final class TestLab extends Lab implements AutoCloseable {
 
   private static Map<String, String> prepare(Plan plan, DevNode node, @Nullable Sandbox sandbox)
       throws IOException {
+    Files.write(node.optionsFile(), plan.options());
     var environment = new HashMap<>(plan.environment());
     if (plan.clocks()) {
       environment.putAll(FakeTime.environment(clock(node)));

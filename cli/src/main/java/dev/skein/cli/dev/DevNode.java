@@ -97,7 +97,7 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   /// The file with further options for the daemon, one word per line.
-  Path optionsFile() {
+  public Path optionsFile() {
     return directory.resolve("options");
   }
 

@@ -11,10 +11,13 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -24,6 +27,11 @@ record BuildInputs(Build build) {
   private static final Pattern BASE =
       Pattern.compile("(?im)(?:^[ \\t]*FROM[ \\t]+(?:--\\S+[ \\t]+)*|[-,]from=)([^\\s,]+)");
 
+  private static final Pattern DEFAULT =
+      Pattern.compile("(?im)^[ \\t]*ARG[ \\t]+(\\w+)=[\"']?([^\\s\"']*)");
+  private static final Pattern VARIABLE =
+      Pattern.compile("\\$(?:(\\w+)|\\{(\\w+)(?::?-([^}]*))?})");
+
   /// The tags as the cluster shows them.
   List<String> tags() {
     return build.tags().stream().map(tag -> ImageName.parse(tag).familiar()).toList();
@@ -31,9 +39,15 @@ record BuildInputs(Build build) {
 
   /// The names of other images that it starts from or copies from.
   Set<String> bases() throws IOException {
+    var dockerfile = dockerfile();
+    var args = new HashMap<>(build.args());
+    DEFAULT
+        .matcher(dockerfile)
+        .results()
+        .forEach(arg -> args.putIfAbsent(arg.group(1), arg.group(2)));
     var bases = new TreeSet<String>();
     Stream.concat(
-            BASE.matcher(dockerfile()).results().map(found -> found.group(1)),
+            BASE.matcher(dockerfile).results().map(found -> expanded(found.group(1), args)),
             build.additionalContexts().values().stream()
                 .filter(context -> context.startsWith(IMAGE))
                 .map(context -> context.substring(IMAGE.length())))
@@ -41,6 +55,18 @@ record BuildInputs(Build build) {
         .forEach(name -> bases.add(ImageName.parse(name).familiar()));
     tags().forEach(bases::remove);
     return bases;
+  }
+
+  /// Replaces `$A`, `${A}` and `${A:-default}`.
+  private static String expanded(String name, Map<String, String> args) {
+    return VARIABLE
+        .matcher(name)
+        .replaceAll(
+            use -> {
+              var value = args.getOrDefault(use.group(use.group(1) == null ? 2 : 1), "");
+              return Matcher.quoteReplacement(
+                  value.isEmpty() && use.group(3) != null ? use.group(3) : value);
+            });
   }
 
   private String dockerfile() throws IOException {

@@ -120,4 +120,14 @@ class BuildInputsTest {
       assertThat(digest()).isEqualTo(before);
     }
   }
+
+  @Test
+  void aBaseMayBeNamedByArguments() throws IOException {
+    write(
+        "Dockerfile",
+        "ARG BASE=usual\nARG TAG=\"1\"\nFROM $BASE:${TAG}\nFROM ${TOOLS:-tools}\nFROM $UNSET\n");
+    assertThat(inputs().bases()).containsExactly("tools:latest", "usual:1");
+    args = Map.of("BASE", "own", "TOOLS", "more");
+    assertThat(inputs().bases()).containsExactly("more:latest", "own:1");
+  }
 }

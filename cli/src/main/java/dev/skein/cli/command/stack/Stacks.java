@@ -38,7 +38,7 @@ final class Stacks {
     var problems = new Problems();
     var project =
         ComposeFiles.load(ComposeFlags.options(context, arguments, "", List.of()), problems);
-    if (project == null) {
+    if (project == null || project.name().isEmpty()) {
       throw new UsageException(
           "name a stack, or go to its project's folder: " + problems.errors().getFirst());
     }

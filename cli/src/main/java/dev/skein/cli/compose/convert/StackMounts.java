@@ -43,7 +43,12 @@ final class StackMounts {
       add(mounts, volume.setting, mount.setReadOnly(mount.getReadOnly() || volume.readOnly));
     }
     for (var tmpfs : service.get("tmpfs").items()) {
-      tmpfs.read(text -> tmpfs(tmpfs, text)).ifPresent(mount -> add(mounts, tmpfs, mount));
+      var other = mounts.get(tmpfs.text().split(":", 2)[0]);
+      if (other != null && other.getType() != MountType.MOUNT_TYPE_TMPFS) {
+        tmpfs.warn("has no effect: " + other.getTarget() + " is a target under volumes");
+      } else {
+        tmpfs.read(text -> tmpfs(tmpfs, text)).ifPresent(mount -> add(mounts, tmpfs, mount));
+      }
     }
     if (service.get("use_api_socket").isTrue()) {
       var socket = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_BIND);

@@ -56,7 +56,10 @@ final class StackNetworks {
       var network = declared.get(own.name());
       var name = namespace.name(network);
       if (!Namespace.isExternal(network) && !Networks.isLocal(name)) {
-        used.put(name, spec(network, name));
+        var wanted = spec(network, name);
+        if (!used.computeIfAbsent(name, _ -> wanted).equals(wanted)) {
+          network.error("another one is named " + name + " too, and differs: rename one");
+        }
       }
       var attachment = NetworkAttachmentConfig.newBuilder().setTarget(name);
       attachment

@@ -215,7 +215,8 @@ public final class ComposeFiles {
             name = own;
           }
         } catch (IllegalArgumentException e) {
-          // The error is reported when the whole file is read.
+          // The error is reported when the whole file is read. No other name may stand in.
+          return "";
         }
       }
     }

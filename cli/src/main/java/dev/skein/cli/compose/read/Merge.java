@@ -74,7 +74,9 @@ final class Merge {
     for (var item : items) {
       var identity = Objects.<Object>requireNonNullElse(identity(list, item), unique.size());
       var earlier = unique.get(identity);
-      if (oneFile && earlier != null && !text(earlier, "source").equals(text(item, "source"))) {
+      if (oneFile
+          && earlier != null
+          && !(text(earlier, "source") + text(item, "source")).isEmpty()) {
         var other = earlier.place().line();
         reading.warn(
             item.place(), key, "replaces the item on line " + other + ", of the same target");

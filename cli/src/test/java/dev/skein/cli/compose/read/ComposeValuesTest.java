@@ -208,4 +208,26 @@ class ComposeValuesTest extends ProjectFolder {
             "compose.yaml:5: services.web.volumes: replaces the item on line 5, of the same"
                 + " target");
   }
+
+  @Test
+  void anItemThatReplacesOneOfTheSameSourceGetsAWarning() throws IOException {
+    write(
+        "compose.yaml",
+        """
+        services: {web: {image: a, configs: [key, {source: key, target: /key}], dns: [a, a]}}
+        configs: {key: {content: text}}
+        """);
+    valid();
+    assertThat(problems.warnings())
+        .singleElement()
+        .asString()
+        .contains("configs: replaces the item");
+  }
+
+  @Test
+  void theDirectoryDoesNotStandInForANameWithAnError() throws IOException {
+    write("compose.yaml", "name: ${STACK:?}\nservices: {web: {image: a}}");
+    assertThat(load()).extracting("name").isEqualTo("");
+    assertThat(errors()).singleElement().asString().contains("STACK is not set");
+  }
 }

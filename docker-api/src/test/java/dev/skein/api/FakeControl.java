@@ -117,7 +117,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
                           .setTaskDetail(detail(task)));
       case OBJECT_KIND_CLUSTER -> response.setObject(Object.newBuilder().setCluster(cluster));
       case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
-      case OBJECT_KIND_UNSPECIFIED, UNRECOGNIZED -> throw new AssertionError(request);
+      default -> throw new AssertionError(request);
     }
     if (response.hasObject()) {
       answer(answer, response.build());
@@ -171,7 +171,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       case OBJECT_KIND_CLUSTER -> answer.onNext(page(Object.newBuilder().setCluster(cluster)));
       // There are none.
       case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
-      case OBJECT_KIND_UNSPECIFIED, UNRECOGNIZED -> throw new AssertionError(request);
+      default -> throw new AssertionError(request);
     }
     answer.onCompleted();
   }

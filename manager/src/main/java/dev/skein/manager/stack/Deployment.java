@@ -178,7 +178,7 @@ final class Deployment {
           .setState(STACK_SERVICE_STATE_FAILED)
           .setMessage(
               ended != null && Jobs.isComplete(ended)
-                  ? "its task has exited with code 0 and was restarted %d times: make it a job, or give it a command that stays"
+                  ? "its task has exited with code 0 and was restarted %d times: write `restart: on-failure` if it is to run once, or else give it a command that stays"
                       .formatted(next.getRestarts())
                   : "its task has failed %d times%s"
                       .formatted(next.getRestarts(), reason.isEmpty() ? "" : ": " + reason));

@@ -73,10 +73,25 @@ final class ServiceHealth {
         .setAchievedTasks(convergence.getAchievedTasks())
         .setWantedTasks(convergence.getWantedTasks())
         .setMessage(
-            Stream.concat(Stream.of(convergence.getMessage()), problems)
+            Stream.concat(Stream.of(message()), problems)
                 .filter(text -> !text.isEmpty())
                 .findFirst()
                 .orElse(""));
+  }
+
+  /// The convergence explains at length why no task runs, which is no news once the work is done.
+  private String message() {
+    if (state() != StackServiceState.STACK_SERVICE_STATE_DONE) {
+      return convergence.getMessage();
+    }
+    if (Jobs.isJob(service)) {
+      var isSkipped = service.getJobStatus().getWaiting() && !Jobs.isScheduled(service);
+      return isSkipped ? "job is not run again" : convergence.getMessage();
+    }
+    var isOver = convergence.getWantedTasks() > 0 && convergence.getAchievedTasks() == 0;
+    return isOver && tasks.stream().anyMatch(Jobs::isComplete)
+        ? "exited with code 0"
+        : convergence.getMessage();
   }
 
   /// What is left of the monitoring period.

@@ -106,7 +106,7 @@ final class SpecDiff {
     if (after != null) {
       var hidden = before == null ? "(hidden)" : "(hidden, changed)";
       var shown = isHidden ? hidden : shortened(after, VALUE_CHARACTERS);
-      change.setAfter(isVersion ? "(deployed version)" : shown);
+      change.setAfter(isVersion ? "(new version)" : shown);
     }
     return change.build();
   }

@@ -107,6 +107,7 @@ class StackPlannerTest extends StackWorld {
     world.passWorking(ofSeconds(20));
     assertThat(status(3).getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
     assertThat(names()).containsExactly("migrate", "web");
+    assertThat(status(3).getServices(0).getMessage()).isEqualTo("job is not run again");
     assertThat(secretOf("web")).isEqualTo("old");
     assertThat(world.state().byName(Kinds.NETWORK, "net")).isNull();
     assertThat(service("migrate").getSpec().getTaskTemplate().getContainerSpec().getEnvList())
@@ -360,6 +361,7 @@ class StackPlannerTest extends StackWorld {
       assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
       world.complete(task("init"));
       finish();
+      assertThat(status().getServices(0).getMessage()).isEqualTo("exited with code 0");
       assertThat(dryRun().changes()).isEmpty();
     }
   }

@@ -12,6 +12,7 @@ import java.io.PrintStream;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
+import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Owned by the thread that runs the command.
 public final class CommandContext {
-  /// The assumed width of a terminal that doesn't report its own, in columns.
-  private static final int COLUMNS_DEFAULT = 80;
+  /// The assumed rows and columns of a terminal that doesn't report its own.
+  private static final List<Integer> SIZE_DEFAULT = List.of(24, 80);
 
   private final PrintStream out;
   private final PrintStream err;
@@ -36,6 +37,7 @@ public final class CommandContext {
   private @Nullable String tlsCa;
   private @Nullable String tlsCert;
   private @Nullable String tlsKey;
+  private @Nullable List<Integer> size;
   private boolean shared;
   private boolean shareable = true;
 
@@ -257,8 +259,26 @@ public final class CommandContext {
     try {
       return Math.max(20, Integer.parseInt(environment.getOrDefault("COLUMNS", "")));
     } catch (NumberFormatException unknown) {
-      return COLUMNS_DEFAULT;
+      return Math.max(20, size().getLast());
     }
+  }
+
+  /// The terminal's height in rows.
+  public int rows() {
+    return Math.max(4, size().getFirst());
+  }
+
+  /// Asks only once, because that starts a program.
+  private List<Integer> size() {
+    if (size == null) {
+      try {
+        var reported = terminal && !shared ? Terminal.size() : List.<Integer>of();
+        size = reported.isEmpty() || reported.contains(0) ? SIZE_DEFAULT : reported;
+      } catch (IOException withoutStty) {
+        size = SIZE_DEFAULT;
+      }
+    }
+    return size;
   }
 
   /// The daemon's address.

@@ -40,10 +40,10 @@ public final class ImagePublisher {
   /// A build that has to run.
   private record Job(Build build, List<String> platforms, String inputs) {}
 
-  public ImagePublisher(CommandContext context, EngineClient client) {
+  public ImagePublisher(CommandContext context, EngineClient client, boolean quiet) {
     this.context = context;
     this.client = client;
-    activity = new Activity(context, false);
+    activity = new Activity(context, quiet);
     uploads = new Uploads(client, activity, context::nanoTime);
     cache = new UserCache(context.environment(), context.now());
   }

@@ -3,8 +3,10 @@ package dev.skein.cli.progress;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.UserText;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// Lines of progress: on a terminal they are redrawn in place, and elsewhere each change is a new
@@ -21,7 +23,7 @@ public final class LiveLines {
   /// Shows the present lines, given in order by their subjects.
   public void show(Map<String, String> lines) {
     if (context.terminal()) {
-      redraw(lines.values());
+      redraw(fitting(List.copyOf(lines.values())));
     } else {
       lines.forEach(
           (subject, line) -> {
@@ -31,6 +33,21 @@ public final class LiveLines {
           });
     }
     context.out().flush();
+  }
+
+  /// Whether so many lines can all be shown.
+  public boolean fit(int count) {
+    return !context.terminal() || count < context.rows();
+  }
+
+  /// The cursor can't return to a line that has left the screen.
+  private List<String> fitting(List<String> lines) {
+    if (fit(lines.size())) {
+      return lines;
+    }
+    var first = new ArrayList<>(lines.subList(0, context.rows() - 2));
+    first.add("and " + (lines.size() - first.size()) + " more");
+    return first;
   }
 
   private void redraw(Collection<String> lines) {

@@ -129,6 +129,23 @@ class StackCommandsTest {
   }
 
   @Test
+  void aStackThatIsHigherThanTheTerminalShowsWhatIsNotDone() {
+    var services = new ArrayList<String>();
+    for (var i = 0; i < 40; i++) {
+      var state = i < 5 ? "done" : i < 39 ? "waiting" : "failed";
+      services.add("{\"Name\": \"s%d\", \"State\": \"%s\"}".formatted(i, state));
+    }
+    skein.onTerminal().on(STATUS + 2, "{\"State\": \"failed\", \"Services\": " + services + "}");
+
+    var drawn = stack("deploy").out().lines().filter(line -> line.startsWith("\u001b[K")).toList();
+
+    assertThat(drawn)
+        .hasSize(23)
+        .startsWith("\u001b[K5 of 40 services are done", "\u001b[Ks39  failed")
+        .endsWith("\u001b[Kand 14 more");
+  }
+
+  @Test
   void anInterruptedWaitIsNoSuccess() {
     inTurn(STATUS + 2, status(2, "deploying", "starting", ""));
     skein.interruptAfter(2);
@@ -176,6 +193,7 @@ class StackCommandsTest {
   @Test
   void mistakesSendNoChange() throws IOException {
     assertThat(stack("deploy", "web").err()).contains("use --service web");
+    assertThat(skein.run("stack", "logs", "web").err()).contains("use --service web");
     assertThat(stack("deploy", "shop", "wbe").err()).contains("no service \"wbe\"");
     assertThat(stack("deploy", "--prune", "-s", "web").code()).isEqualTo(2);
     Files.writeString(project.resolve("compose.yaml"), "services:\n  web:\n    imgae: a\n");

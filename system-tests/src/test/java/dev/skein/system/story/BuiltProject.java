@@ -93,14 +93,14 @@ final class BuiltProject {
             List.of(),
             false);
     try (var client = manager.client()) {
-      return new ImagePublisher(context, client).build(build, false);
+      return new ImagePublisher(context, client, false).build(build, false);
     }
   }
 
   StoredImage ship() throws IOException {
     output.reset();
     try (var client = manager.client()) {
-      return new ImagePublisher(context, client).ship(new Shipment("files", files));
+      return new ImagePublisher(context, client, false).ship(new Shipment("files", files));
     }
   }
 }

@@ -65,7 +65,7 @@ final class DeployedImages {
     this.arguments = arguments;
     this.client = client;
     this.request = request;
-    this.publisher = new ImagePublisher(context, client);
+    this.publisher = new ImagePublisher(context, client, arguments.is("quiet"));
     var used = new HashSet<String>();
     for (var spec : deployed()) {
       used.addAll(TaskImages.of(spec.getTaskTemplate()));

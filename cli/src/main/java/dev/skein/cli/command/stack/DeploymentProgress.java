@@ -21,6 +21,7 @@ import dev.skein.proto.v1.StackStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,9 +45,19 @@ final class DeploymentProgress {
 
   private static final int LOG_LINES = 20;
 
+  /// The states that most need a line, the most urgent last.
+  private static final List<StackServiceState> URGENT =
+      List.of(
+          StackServiceState.STACK_SERVICE_STATE_STARTING,
+          StackServiceState.STACK_SERVICE_STATE_FAILED);
+
   private final CommandContext context;
   private final String stack;
   private final boolean quiet;
+
+  /// The state and the number of tasks that each service's last line has shown.
+  private final Map<String, String> tallies = new HashMap<>();
+
   private EngineClient client;
 
   private DeploymentProgress(CommandContext context, String stack, boolean quiet) {
@@ -132,7 +143,10 @@ final class DeploymentProgress {
         answeredAt = context.nanoTime();
         silent &= status.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
         if (!quiet && !silent) {
-          lines.show(lines(status, said));
+          lines.show(
+              lines.fit(status.getServicesCount())
+                  ? lines(status, said)
+                  : unfinished(status, said));
         }
         if (status.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
           return status;
@@ -154,6 +168,23 @@ final class DeploymentProgress {
         return null;
       }
     } while (true);
+  }
+
+  /// For a terminal that is too low: the services that are done are only counted, and those that
+  /// have failed come first.
+  private Map<String, String> unfinished(StackStatus status, Map<String, Said> said) {
+    var left =
+        status.getServicesList().stream()
+            .filter(each -> each.getState() != StackServiceState.STACK_SERVICE_STATE_DONE)
+            .sorted(
+                Comparator.comparing(
+                    each -> URGENT.indexOf(each.getState()), Comparator.reverseOrder()))
+            .toList();
+    var total = status.getServicesCount();
+    var lines = new LinkedHashMap<String, String>();
+    lines.put("", "%d of %d services are done".formatted(total - left.size(), total));
+    lines.putAll(lines(StackStatus.newBuilder().addAllServices(left).build(), said));
+    return lines;
   }
 
   /// A service's message, and since when the leader has given it.
@@ -185,7 +216,10 @@ final class DeploymentProgress {
       var line =
           ("%-" + width + "s  %-9s  %3s  %s")
               .formatted(service.getName(), state, count, isPassing ? "" : service.getMessage());
-      lines.put(service.getName(), line.stripTrailing());
+      var tally = state + count;
+      if (!tally.equals(tallies.put(service.getName(), tally)) || !isPassing) {
+        lines.put(service.getName(), line.stripTrailing());
+      }
     }
     return lines;
   }

@@ -5,6 +5,7 @@ import dev.skein.cli.command.service.ServiceLogs;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -27,6 +28,12 @@ final class StackLogs {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var stack = Stacks.name(context, arguments);
+    if (arguments.positional().size() == 1 && Stacks.services(client, stack).isEmpty()) {
+      // Compose's users write `logs web`.
+      throw new FailureException(
+          "nothing found in stack: %1$s. For a service of that name, use --service %1$s"
+              .formatted(stack));
+    }
     var ids = Stacks.requireServices(client, stack);
     var chosen = new ArrayList<>(arguments.texts("service"));
     arguments.positional().stream().skip(1).forEach(chosen::add);

@@ -105,7 +105,7 @@ final class Converter {
     }
     spec.getTaskTemplateBuilder().setContainerSpec(container);
     var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
-    DeployKeys.map(service, job, spec);
+    DeployKeys.map(service, job, root.get("services"), spec);
     networks.map(service, spec);
     mounts.map(service, spec);
     SkeinKeys.map(service, spec);

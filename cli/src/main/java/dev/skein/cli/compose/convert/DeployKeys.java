@@ -26,6 +26,7 @@ import dev.skein.proto.v1.UpdateOrder;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Maps a service's `deploy`, and the older keys that say the same. `deploy` wins.
 final class DeployKeys {
@@ -37,7 +38,7 @@ final class DeployKeys {
   private DeployKeys() {}
 
   /// @param job whether the service has to complete, whatever its mode says
-  static void map(Setting service, boolean job, ServiceSpec.Builder spec) {
+  static void map(Setting service, boolean job, Setting services, ServiceSpec.Builder spec) {
     var deploy = service.get("deploy");
     spec.setMode(mode(service, job));
     var task = spec.getTaskTemplateBuilder();
@@ -47,7 +48,8 @@ final class DeployKeys {
     } else {
       // A job of Docker's stack files is tried again; a service of Compose is not.
       var once = job && !deploy.get("mode").text().endsWith("-job");
-      restart(service.get("restart"), once, task);
+      var mayEnd = !job && mayRunOnce(service, services);
+      restart(service.get("restart"), once ? "no" : mayEnd ? "on-failure" : "always", task);
     }
     var logging = service.get("logging");
     if (logging.isSet()) {
@@ -174,8 +176,16 @@ final class DeployKeys {
     return policy;
   }
 
-  private static void restart(Setting restart, boolean once, TaskSpec.Builder task) {
-    var written = restart.textOr(once ? "no" : "always");
+  /// Compose restarts nothing by default, and projects rely on that for a step that fills or sets
+  /// up another service. A file with `deploy` may rely on Swarm's default instead.
+  private static boolean mayRunOnce(Setting service, Setting services) {
+    return service.has("depends_on")
+        && Stream.of("ports", "expose", "healthcheck", SkeinKeys.KEY).noneMatch(service::has)
+        && services.entries().stream().noneMatch(each -> each.has("deploy"));
+  }
+
+  private static void restart(Setting restart, String otherwise, TaskSpec.Builder task) {
+    var written = restart.textOr(otherwise);
     var onFailure = ON_FAILURE.matcher(written);
     if (onFailure.matches()) {
       var policy = task.getRestartPolicyBuilder();

@@ -67,6 +67,10 @@ public final class Export {
           service.put("depends_on", dependencies(known.getDependsOnList(), keys));
         }
       }
+      if (service.json().has("depends_on") && !service.json().has("deploy")) {
+        // Such a service could otherwise be taken for one that runs once.
+        service.put("restart", "always");
+      }
       services.set(each.getValue(), service);
       declared.warnOfLeftovers("service " + name, spec);
     }

@@ -332,6 +332,26 @@ class ConversionTest {
   }
 
   @Test
+  void aServiceThatSetsUpAnotherMayEndUnlessTheFileIsForSwarm() throws IOException {
+    var file =
+        """
+        services:
+          store: {image: a}
+          buckets: {image: a, depends_on: [store]}
+          web: {image: a, depends_on: [store], ports: ["80:80"]}
+          worker: {image: a, depends_on: [store], restart: always}
+        """;
+    var converted = convert(file);
+    assertThat(converted.spec("buckets").getTaskTemplate().getRestartPolicy().getCondition())
+        .isEqualTo(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+    assertThat(List.of("store", "web", "worker"))
+        .noneMatch(key -> converted.spec(key).getTaskTemplate().hasRestartPolicy());
+
+    var forSwarm = convert(file + "  agent: {image: a, deploy: {mode: global}}");
+    assertThat(forSwarm.spec("buckets").getTaskTemplate().hasRestartPolicy()).isFalse();
+  }
+
+  @Test
   void anAwaitedServiceIsAJobThatRunsOnce() throws IOException {
     var converted =
         convert(

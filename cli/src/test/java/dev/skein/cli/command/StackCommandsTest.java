@@ -146,6 +146,18 @@ class StackCommandsTest {
   }
 
   @Test
+  void whatBecomesOfABindIsSaidOnlyWhenItIsNew() throws IOException {
+    Files.writeString(
+        project.resolve("compose.yaml"),
+        "{name: shop, services: {web: {image: a, volumes: ['./data:/data']}}}");
+    assertThat(stack("deploy", "-d").err()).isEmpty();
+
+    skein.on(DEPLOY, BEGUN.replace("update", "create"));
+    assertThat(stack("diff").err()).isEmpty();
+    assertThat(stack("deploy", "-d").err()).startsWith("Kept in volumes on the nodes");
+  }
+
+  @Test
   void anInterruptedWaitIsNoSuccess() {
     inTurn(STATUS + 2, status(2, "deploying", "starting", ""));
     skein.interruptAfter(2);

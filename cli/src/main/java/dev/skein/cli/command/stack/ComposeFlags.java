@@ -2,7 +2,6 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.read.ComposeOptions;
-import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -54,9 +53,6 @@ final class ComposeFlags {
   static void report(CommandContext context, Problems problems) throws FailureException {
     var errors = problems.errors();
     shown(problems.warnings()).forEach(context::warn);
-    if (errors.isEmpty()) {
-      problems.notes().forEach(note -> context.printError(Human.capital(note) + "."));
-    }
     shown(errors).forEach(context::printError);
     context.err().flush();
     if (!errors.isEmpty()) {

@@ -10,6 +10,7 @@ import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
 import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -21,6 +22,9 @@ import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.StackAction;
+import dev.skein.proto.v1.StackChange;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -111,13 +115,24 @@ final class StackDeploy {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
       var _ = send(client, images.unpublished().setDryRun(true));
     }
-    var code =
-        DeploymentProgress.follow(context, arguments, stack, send(client, images.published()));
+    var begun = send(client, images.published());
+    if (begun.getChangesList().stream().anyMatch(StackDeploy::mayAddMounts)) {
+      problems.notes().forEach(note -> context.printError(Human.capital(note) + "."));
+    }
+    var code = DeploymentProgress.follow(context, arguments, stack, begun);
     var services =
         request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
     DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
         .forEach(context::warn);
     return code;
+  }
+
+  /// The notes say what has become of mounts, which is news only once.
+  private static boolean mayAddMounts(StackChange change) {
+    return change.getKind() == ObjectKind.OBJECT_KIND_SERVICE
+        && (change.getAction() == StackAction.STACK_ACTION_CREATE
+            || change.getFieldsList().stream()
+                .anyMatch(field -> field.getPath().contains(".Mounts[") && !field.hasBefore()));
   }
 
   private static DeployStackRequest request(

@@ -106,7 +106,9 @@ final class ProjectStoryTest {
 
   @AfterAll
   static void stop() throws Exception {
-    lab.close();
+    if (lab != null) {
+      lab.close();
+    }
   }
 
   private static Outcome skein(String line, String... values) throws Exception {

@@ -134,9 +134,9 @@ class ClusterImageRoutesTest {
     var config =
         """
         {"os":"linux","architecture":"%s","created":"2026-01-01T00:00:00Z",
-         "config":{"Labels":{"team":"shop"},"Cmd":["serve"]},"rootfs":{"diff_ids":["sha256:0"]}}
+         "config":{"Labels":{"team":"shop"},"Cmd":["serve"]},"rootfs":{"diff_ids":["%s"]}}
         """
-            .formatted(architecture);
+            .formatted(architecture, digest("files"));
     return MANIFEST.formatted(upload(config), layer);
   }
 
@@ -253,14 +253,14 @@ class ClusterImageRoutesTest {
     assertThat(push(manifest("amd64", layer.replace(":5}", ":6}")), "web").message())
         .endsWith("has 5 bytes, but the image says 6");
     assertThat(push(manifest("amd64", layer + "," + layer), "web").message())
-        .contains("has 1 layers and its manifest 2");
+        .contains("has 2 layers, but its configuration lists 1");
     assertThat(push("{\"schemaVersion\":1}", "web").message()).contains("schema version 2");
-    assertThat(push("[".repeat(100_000), "web").message()).contains("not a JSON object");
+    assertThat(push("[".repeat(100_000), "web").message()).contains("is not JSON");
     var nested = manifest("amd64", layer);
-    for (var level = 0; level < 8; level++) {
+    for (var level = 0; level < 256; level++) {
       nested = "{\"schemaVersion\":2,\"manifests\":[" + upload(nested) + "]}";
     }
-    assertThat(push(nested, "web").message()).contains("8 levels");
+    assertThat(push(nested, "web").message()).contains("more than 256 manifests");
     assertThat(store.state().objects(Kinds.IMAGE).isEmpty()).isTrue();
   }
 

@@ -52,7 +52,7 @@ public interface LocalNode {
 
   /// Gets those of the blobs that this manager lacks from other nodes, and lets other nodes fetch
   /// blobs from this one.
-  void fetchBlobs(List<Blob> blobs) throws IOException, InterruptedException;
+  void fetchBlobs(List<Blob> blobs) throws IOException;
 
   /// The images in this node's containerd. Starts or refuses as [#requireLocal] does.
   NodeImages images();

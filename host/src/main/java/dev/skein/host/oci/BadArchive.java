@@ -4,7 +4,15 @@ import java.io.IOException;
 
 /// An archive is damaged, exceeds a limit or holds something else than it should.
 public final class BadArchive extends IOException {
+  private final String problem;
+
   BadArchive(String problem) {
     super("invalid archive: " + problem);
+    this.problem = problem;
+  }
+
+  /// What is wrong, for an image that did not come in an archive.
+  public String problem() {
+    return problem;
   }
 }

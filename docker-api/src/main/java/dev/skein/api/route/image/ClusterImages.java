@@ -213,7 +213,7 @@ public final class ClusterImages {
   }
 
   /// A blob that was uploaded here or that belongs to an image, which may have to be fetched first.
-  public InputStream open(String digest) throws IOException, InterruptedException {
+  InputStream open(String digest) throws IOException {
     if (!node.blobs().touch(checked(digest), clock.instant())) {
       fetch(List.of(elsewhere(blobs(replica(), _ -> true), digest)));
     }
@@ -228,7 +228,7 @@ public final class ClusterImages {
     return blob;
   }
 
-  private void fetch(List<Blob> blobs) throws InterruptedException {
+  private void fetch(List<Blob> blobs) {
     try {
       node.fetchBlobs(blobs);
     } catch (IOException e) {
@@ -258,9 +258,8 @@ public final class ClusterImages {
   }
 
   /// Checks an image, and brings all its blobs to this node.
-  private Image.Builder gather(String digest, ClusterState state)
-      throws IOException, InterruptedException {
-    var image = new ImageDocuments(digest, this::open).image();
+  private Image.Builder gather(String digest, ClusterState state) throws IOException {
+    var image = new ImageDocuments(digest, this).image();
     var served = blobs(state, _ -> true);
     for (var blob : image.getBlobsList()) {
       var name = blob.getDigest();

@@ -29,8 +29,6 @@ import dev.skein.proto.v1.PullLine;
 import io.grpc.Context;
 import io.grpc.StatusException;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -194,18 +192,10 @@ record ImageArchiveRoutes(LocalNode node, ClusterImages cluster) {
 
   private PackedImage read(Image stored) throws IOException {
     for (var blob : stored.getBlobsList()) {
-      open(blob.getDigest()).close();
+      cluster.open(blob.getDigest()).close();
     }
-    var top = Blob.hashed(stored.getMediaType(), () -> open(stored.getId()));
-    return PackedImage.read(top, (digest, _) -> () -> open(digest)).withTags(stored.getTagsList());
-  }
-
-  private InputStream open(String digest) throws IOException {
-    try {
-      return cluster.open(digest);
-    } catch (InterruptedException _) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while fetching " + digest);
-    }
+    var top = Blob.hashed(stored.getMediaType(), () -> cluster.open(stored.getId()));
+    return PackedImage.read(top, (digest, _) -> () -> cluster.open(digest))
+        .withTags(stored.getTagsList());
   }
 }

@@ -154,7 +154,7 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
   }
 
   /// The image with its configuration.
-  private ImageInfo get(String name) throws IOException, StatusException, InterruptedException {
+  private ImageInfo get(String name) throws IOException, StatusException {
     var stored = StoredImages.find(cluster.replica(), name);
     if (stored == null) {
       return images().get(ImageRef.newBuilder().setRef(name).build());
@@ -163,13 +163,12 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
     try {
       return merged(images().get(ImageRef.newBuilder().setRef(stored.getId()).build()), info);
     } catch (StatusException notHere) {
-      var config = new ImageDocuments(stored.getId(), cluster::open).config();
+      var config = new ImageDocuments(stored.getId(), cluster).config();
       return info.toBuilder().setDocument(config.toString()).build();
     }
   }
 
-  private Response inspect(ApiRequest<?> request)
-      throws IOException, StatusException, InterruptedException {
+  private Response inspect(ApiRequest<?> request) throws IOException, StatusException {
     var image = get(request.parameter("name"));
     var document = JsonParser.parseString(image.getDocument()).getAsJsonObject();
     var json = ProtoJson.toJson(image);

@@ -69,7 +69,7 @@ final class Occupancy {
       for (var revision : service.getRevisionsList()) {
         requirements.computeIfPresent(
             new NodeUse.Group(id, revision.getVersion()),
-            (group, earlier) -> Requirements.of(revision(group, next)));
+            (group, earlier) -> Requirements.of(revision(group, next), next));
       }
     }
     state = next;
@@ -274,7 +274,7 @@ final class Occupancy {
   }
 
   Requirements requirementsOf(NodeUse.Group group, ClusterState at) {
-    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at)));
+    return requirements.computeIfAbsent(group, _ -> Requirements.of(revision(group, at), at));
   }
 
   /// The revision that applies to a group: the current one if it only changes the placement.

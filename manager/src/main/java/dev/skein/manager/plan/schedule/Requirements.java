@@ -4,9 +4,12 @@ import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
+import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
+import dev.skein.model.TaskImages;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -18,6 +21,8 @@ import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +56,22 @@ public record Requirements(
       Map.of("amd64", "x86_64", "arm64", "aarch64");
 
   public static Requirements of(SpecRevision revision) {
+    return of(revision, Features.needs(revision));
+  }
+
+  /// For placing tasks. An older program would ask a registry for an image of the cluster.
+  static Requirements of(SpecRevision revision, ClusterState state) {
+    var isStored =
+        !state.objects(Kinds.IMAGE).isEmpty()
+            && TaskImages.of(revision.getTask()).stream()
+                .filter(ImageName::isValid)
+                .anyMatch(name -> StoredImages.find(state, ImageName.parse(name)) != null);
+    return of(
+        revision,
+        Math.max(Features.needs(revision), isStored ? Feature.FEATURE_MACHINES_VALUE : 0));
+  }
+
+  private static Requirements of(SpecRevision revision, int featureLevel) {
     var task = revision.getTask();
     var placement = task.getPlacement();
     return new Requirements(
@@ -68,7 +89,7 @@ public record Requirements(
             .toList(),
         placement.getMaxReplicas(),
         placement,
-        Features.needs(revision),
+        featureLevel,
         VolumeHomes.volumesOf(task));
   }
 

@@ -1,0 +1,60 @@
+package dev.skein.manager.stack;
+
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.fact.ImageUsers;
+import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoredImages;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class StoredImagesOfStacksTest extends StackWorld {
+
+  @Test
+  void keptRevisionsProtectTheirImages() throws Exception {
+    // Ended tasks would keep the service's own revisions.
+    spec("web").getModeBuilder().getReplicatedBuilder().setReplicas(0);
+    var first = store("1");
+    container("web").setImage("web@" + first);
+    deployed();
+    // The service's own rollback target moves on.
+    for (var version : List.of("2", "3")) {
+      container("web").setImage("web@" + store(version));
+      deployed();
+    }
+    world.changeLeader().passWorking(ofSeconds(5)).pass(StoredImages.GRACE.multipliedBy(2));
+    assertThat(new ImageUsers(world.state()).of(first)).isEqualTo("a kept revision of a stack");
+    assertThat(world.state().objects(Kinds.IMAGE).size()).isEqualTo(3);
+
+    commit(admission().remove(world.state(), "shop"));
+    world.passWorking(ofSeconds(20)).pass(StoredImages.GRACE);
+    assertThat(world.state().objects(Kinds.IMAGE).isEmpty()).isTrue();
+  }
+
+  @Test
+  void anImageOfTheClusterGoesToNoOlderNode() throws Exception {
+    world.node(
+        "b", node -> node.setDescription(node.getDescription().toBuilder().setFeatureLevel(5)));
+    container("web").setImage("web@" + store("1"));
+    container("public").setImage("nginx");
+    for (var name : List.of("web", "public")) {
+      spec(name).getTaskTemplateBuilder().setRuntime("container");
+      spec(name).getModeBuilder().getReplicatedBuilder().setReplicas(2);
+    }
+    deployed();
+    assertThat(world.tasks(service("web").getId())).map(Task::getNodeId).containsExactly("a", "a");
+    assertThat(world.tasks(service("public").getId())).map(Task::getNodeId).contains("b");
+  }
+
+  /// Records an image without a tag for services of containers, and returns its digest.
+  private String store(String digit) {
+    spec("web").getTaskTemplateBuilder().setRuntime("container");
+    var image = Image.newBuilder().setId("sha256:" + digit.repeat(64)).build();
+    world.change(ChangeSets.create(Kinds.IMAGE, image));
+    return image.getId();
+  }
+}

@@ -210,8 +210,9 @@ public final class TaskContent {
     return Defaults.endpoint(endpoint).toBuilder().clearPorts().addAllPorts(ports).build();
   }
 
-  /// For the variable `PORT`, or for a probe that names no port.
-  private static boolean usesFirstPort(TaskSpec task) {
+  /// Whether a task needs its first port for the variable `PORT`, or for a probe that names no
+  /// port.
+  public static boolean usesFirstPort(TaskSpec task) {
     var test = task.getContainerSpec().getHealthcheck().getTestList();
     return !RuntimeKind.of(task).hasImage()
         || Networks.joins(task, Networks.HOST)

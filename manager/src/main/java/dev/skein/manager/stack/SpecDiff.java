@@ -6,6 +6,7 @@ import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
+import dev.skein.manager.fact.TaskContent;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Ports;
@@ -55,6 +56,9 @@ final class SpecDiff {
           "RestartPolicy.window", "0s",
           "TaskSpec.runtime", "container");
 
+  /// Stands for the order of ports where a task notices it.
+  private static final String FIRST_PORT = "EndpointSpec.FirstPort";
+
   private static final Set<String> UNORDERED =
       Set.of("capability_add", "capability_drop", "hosts", "aliases", "constraints");
   /// Differences end up in the logs of CI, and many projects keep passwords in variables. This
@@ -82,6 +86,14 @@ final class SpecDiff {
   static List<FieldChange> between(Message before, Message after) {
     var was = flattened(before);
     var is = flattened(after);
+    if (before instanceof ServiceSpec old
+        && after instanceof ServiceSpec next
+        && old.getEndpointSpec().getPortsCount() > 0
+        && next.getEndpointSpec().getPortsCount() > 1
+        && TaskContent.usesFirstPort(next.getTaskTemplate())) {
+      was.put(FIRST_PORT, key(old.getEndpointSpec().getPorts(0), 0));
+      is.put(FIRST_PORT, key(next.getEndpointSpec().getPorts(0), 0));
+    }
     var paths = new TreeSet<>(was.keySet());
     paths.addAll(is.keySet());
     return paths.stream()

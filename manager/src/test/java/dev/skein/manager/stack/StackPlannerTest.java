@@ -365,4 +365,25 @@ class StackPlannerTest extends StackWorld {
       assertThat(dryRun().changes()).isEmpty();
     }
   }
+
+  @Test
+  void theOrderOfPortsCountsWhereATaskUsesTheFirst() throws Exception {
+    spec("image").getTaskTemplateBuilder().setRuntime("container");
+    container("image").setImage("nginx");
+    spec("process").getTaskTemplateBuilder().setRuntime("process");
+    for (var name : List.of("image", "process")) {
+      spec(name).getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80);
+      spec(name).getEndpointSpecBuilder().addPortsBuilder().setTargetPort(81);
+    }
+    deployed();
+    var before = task("process").getId();
+
+    for (var name : List.of("image", "process")) {
+      var endpoint = spec(name).getEndpointSpecBuilder();
+      var reversed = List.copyOf(endpoint.getPortsList()).reversed();
+      endpoint.clearPorts().addAllPorts(reversed);
+    }
+    assertThat(lines(deployed())).containsExactly("UPDATE process");
+    assertThat(task("process").getId()).isNotEqualTo(before);
+  }
 }

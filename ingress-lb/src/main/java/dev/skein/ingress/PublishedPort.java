@@ -89,11 +89,6 @@ public record PublishedPort(
     return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, changed, addresses);
   }
 
-  /// A copy that answers only at these addresses.
-  public PublishedPort at(Set<InetAddress> only) {
-    return new PublishedPort(serviceId, port, protocol, endpoints, holdTime, options, only);
-  }
-
   /// The endpoints as a node uses them: under the local policy, those of other nodes only drain.
   public List<Endpoint> endpointsFor(InetAddress node) {
     return options.getPolicy() == TrafficPolicy.TRAFFIC_POLICY_LOCAL

@@ -92,7 +92,19 @@ class KernelMeshTest {
 
   private static EndpointTable at(EndpointTable table, String... addresses) {
     var only = Stream.of(addresses).map(InetAddress::ofLiteral).collect(Collectors.toSet());
-    return new EndpointTable(table.ports().stream().map(port -> port.at(only)).toList());
+    return new EndpointTable(
+        table.ports().stream()
+            .map(
+                port ->
+                    new PublishedPort(
+                        port.serviceId(),
+                        port.port(),
+                        port.protocol(),
+                        port.endpoints(),
+                        port.holdTime(),
+                        port.options(),
+                        only))
+            .toList());
   }
 
   private static String ask(Namespace from, String address) throws IOException {

@@ -232,5 +232,8 @@ class StackCommandsTest {
   @Test
   void anOlderDaemonIsNamedAsTheCause() {
     assertThat(skein.run("stack", "ls").err()).contains("too old for `skein stack`");
+    assertThat(skein.run("image", "ls", "--cluster").err()).contains("too old for --cluster");
+    assertThat(skein.run("image", "prune", "--cluster", "-f").err())
+        .contains("too old for --cluster");
   }
 }

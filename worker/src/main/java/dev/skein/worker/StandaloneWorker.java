@@ -89,6 +89,7 @@ public final class StandaloneWorker implements AutoCloseable {
   /// Deletes what a member knows of its swarm. No [WorkerNode] may use the directory.
   public static void forgetMembership(Path directory) throws IOException {
     FileTree.delete(directory.resolve(Transfers.CACHE));
+    FileTree.delete(directory.resolve(Transfers.TAGS));
     FileTree.delete(directory.resolve(WorkerNode.JOURNAL));
   }
 

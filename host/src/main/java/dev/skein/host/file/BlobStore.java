@@ -14,12 +14,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
@@ -48,6 +46,9 @@ public final class BlobStore {
 
   /// The partial files that are open in this process.
   private static final Set<Path> WRITTEN = ConcurrentHashMap.newKeySet();
+
+  /// Keeps a blob from being marked as used between the look at its time and its removal.
+  private static final Object USES = new Object();
 
   private final Path directory;
   private final long reserve;
@@ -80,11 +81,6 @@ public final class BlobStore {
       super(message);
     }
   }
-
-  /// A complete blob.
-  ///
-  /// @param used when it was written or last [#touch]ed
-  public record Blob(String digest, long size, Instant used) {}
 
   /// Whether the text is `sha256:` and 64 hexadecimal digits.
   public static boolean isDigest(String text) {
@@ -152,7 +148,9 @@ public final class BlobStore {
   /// here.
   public boolean touch(String digest, Instant now) throws IOException {
     try {
-      Files.setLastModifiedTime(file(digest), FileTime.from(now));
+      synchronized (USES) {
+        Files.setLastModifiedTime(file(digest), FileTime.from(now));
+      }
       return true;
     } catch (NoSuchFileException _) {
       return false;
@@ -169,7 +167,7 @@ public final class BlobStore {
     }
     var sound = digest.equals(text(hash));
     if (!sound) {
-      remove(digest);
+      Files.deleteIfExists(file(digest));
     }
     return sound;
   }
@@ -291,7 +289,9 @@ public final class BlobStore {
         throw new WrongContent(digest, actual);
       }
       channel.truncate(offset).force(true);
-      Files.move(path, file(digest), StandardCopyOption.ATOMIC_MOVE);
+      synchronized (USES) {
+        Files.move(path, file(digest), StandardCopyOption.ATOMIC_MOVE);
+      }
       sync(directory);
     }
 
@@ -307,26 +307,25 @@ public final class BlobStore {
     }
   }
 
-  /// The complete blobs.
-  public List<Blob> list() throws IOException {
-    var blobs = new ArrayList<Blob>();
-    for (var file : files()) {
-      var digest = ALGORITHM + file.getFileName();
+  /// The digests of the complete blobs.
+  public List<String> list() throws IOException {
+    return files().stream()
+        .map(file -> ALGORITHM + file.getFileName())
+        .filter(BlobStore::isDigest)
+        .toList();
+  }
+
+  /// Removes a blob, unless it was written or [#touch]ed at or after a time.
+  public void removeUnused(String digest, Instant since) throws IOException {
+    synchronized (USES) {
       try {
-        if (isDigest(digest)) {
-          var about = Files.readAttributes(file, BasicFileAttributes.class);
-          blobs.add(new Blob(digest, about.size(), about.lastModifiedTime().toInstant()));
+        if (Files.getLastModifiedTime(file(digest)).toInstant().isBefore(since)) {
+          Files.delete(file(digest));
         }
       } catch (NoSuchFileException _) {
         // Removed meanwhile.
       }
     }
-    return blobs;
-  }
-
-  /// Does nothing if the blob is not here.
-  public void remove(String digest) throws IOException {
-    Files.deleteIfExists(file(digest));
   }
 
   /// Removes the partial blobs that nobody writes, and that have not grown since a time.

@@ -36,7 +36,7 @@ class BlobStoreTest {
 
     assertThat(store.write(DIGEST, -1, new ByteArrayInputStream(BYTES))).isEqualTo(3);
 
-    assertThat(store.list()).extracting(BlobStore.Blob::digest).containsExactly(DIGEST);
+    assertThat(store.list()).containsExactly(DIGEST);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(directory)))
         .isEqualTo("rwx------");
     try (var rest = store.open(DIGEST, 1)) {
@@ -100,5 +100,18 @@ class BlobStoreTest {
   void aDigestIsNeverAPath() {
     assertThatThrownBy(() -> store.has("sha256:../" + HEX))
         .isInstanceOf(IllegalArgumentException.class);
+  }
+
+  @Test
+  void aBlobThatWasUsedSinceATimeIsNotRemoved() throws IOException {
+    var since = Instant.parse("2026-01-01T00:00:00Z");
+    store.write(DIGEST, -1, new ByteArrayInputStream(BYTES));
+    store.touch(DIGEST, since);
+    store.removeUnused(DIGEST, since);
+    assertThat(store.list()).containsExactly(DIGEST);
+
+    store.removeUnused(DIGEST, since.plusSeconds(1));
+    store.removeUnused(DIGEST, since.plusSeconds(1));
+    assertThat(store.list()).isEmpty();
   }
 }

@@ -3,7 +3,6 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.host.file.BlobStore;
 import dev.skein.model.ImageName;
 import dev.skein.node.identity.TransferLab.Member;
 import dev.skein.proto.v1.Blob;
@@ -20,6 +19,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -56,7 +56,7 @@ class PushedTransferTest {
     lab.close();
   }
 
-  private static PushedImage source(Member node) {
+  private static PushedImage source(Member node) throws IOException {
     return node.transfers().pushed(WEB, node.transfers().locate(WEB));
   }
 
@@ -68,7 +68,7 @@ class PushedTransferTest {
   }
 
   /// A location that names only this holder, and has it down after its first failure.
-  private Location lastChance(Member holder, Member receiver) {
+  private Location lastChance(Member holder, Member receiver) throws IOException {
     var location = receiver.transfers().locate(WEB);
     var node = Objects.requireNonNull(lab.store.state().node(holder.id())).toBuilder();
     node.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN);
@@ -87,7 +87,7 @@ class PushedTransferTest {
     lab.run("web:1", node);
     assertThat(read(source(node), blob)).isEqualTo(content);
     assertThat(node.transfers().port()).isZero();
-    assertThat(node.directory()).doesNotExist();
+    assertThat(node.blobs().exists()).isFalse();
   }
 
   @Test
@@ -155,7 +155,7 @@ class PushedTransferTest {
     assertThat(second.sent()).isLessThanOrEqualTo(content.length - 100);
   }
 
-  private static Location preferring(Member holder, Member node) {
+  private static Location preferring(Member holder, Member node) throws IOException {
     var location = node.transfers().locate(WEB);
     var holders =
         location.getHoldersList().stream()
@@ -280,8 +280,60 @@ class PushedTransferTest {
 
     node.transfers().holdings().check();
     TransferLab.await("the old one is gone", () -> !node.blobs().has(blobs.getFirst()));
-    assertThat(node.blobs().list())
-        .extracting(BlobStore.Blob::digest)
-        .containsExactlyInAnyOrder(held.getDigest(), blobs.getLast());
+    assertThat(node.blobs().list()).containsExactlyInAnyOrder(held.getDigest(), blobs.getLast());
+  }
+
+  @Test
+  void withoutALeaderNoRegistryIsAskedForATagOfTheCluster() throws IOException {
+    var node = lab.worker("node");
+    var blob = lab.push("web:1", content, lab.worker("holder"));
+    assertThat(node.transfers().locate(WEB).getWithheld()).isTrue();
+
+    lab.leaderFails = true;
+    assertThatThrownBy(() -> node.transfers().locate(WEB))
+        .hasMessageStartingWith("web:1 is an image of the cluster, but ");
+    for (var other : List.of(WEB.withDigest(blob.getDigest()), ImageName.parse("web:2"))) {
+      assertThat(node.transfers().locate(other)).isEqualTo(Location.getDefaultInstance());
+    }
+
+    lab.leaderFails = false;
+    lab.commit(ChangeSets.remove(Kinds.IMAGE, blob.getDigest()));
+    assertThat(node.transfers().locate(WEB).getWithheld()).isFalse();
+    lab.leaderFails = true;
+    assertThat(node.transfers().locate(WEB)).isEqualTo(Location.getDefaultInstance());
+  }
+
+  @Test
+  void theLastCopyOutlastsARestoredStateThatNamesOtherHolders() throws IOException {
+    var node = lab.worker("node");
+    var blob = lab.push("web:1", content, node);
+    awaitCheck(node, "first");
+
+    lab.ahead = Duration.ofHours(2);
+    var former = lab.worker("former");
+    var restored = lab.image(blob).toBuilder();
+    restored.getHoldersBuilder(0).setNodeId(former.id());
+    lab.commit(ChangeSets.update(Kinds.IMAGE, restored.build()));
+    node.transfers().sessionBegan();
+    awaitCheck(node, "second");
+    assertThat(node.file(blob)).exists();
+
+    lab.commit(ChangeSets.remove(Kinds.NODE, former.id()));
+    node.transfers().holdings().check();
+    TransferLab.await(
+        "it is a holder again",
+        () -> lab.holderState(blob, node) == HolderState.HOLDER_STATE_COMPLETE);
+  }
+
+  /// A check ends with its copies, so the node is asked for one.
+  private void awaitCheck(Member node, String name) throws IOException {
+    var blob = lab.push(name, name.getBytes(StandardCharsets.UTF_8), lab.worker(name));
+    var image = lab.image(blob).toBuilder();
+    image.addHoldersBuilder().setNodeId(node.id()).setState(HolderState.HOLDER_STATE_COPYING);
+    lab.commit(ChangeSets.update(Kinds.IMAGE, image.build()));
+    node.transfers().holdings().check();
+    TransferLab.await(
+        "it has copied " + name,
+        () -> lab.holderState(blob, node) == HolderState.HOLDER_STATE_COMPLETE);
   }
 }

@@ -26,6 +26,8 @@ import dev.skein.state.StoredImages;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.transfer.Transfers;
+import io.grpc.Channel;
+import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.ByteArrayInputStream;
@@ -67,6 +69,9 @@ final class TransferLab implements AutoCloseable {
 
   /// Whether further nodes get a leader that knows no transfers.
   boolean olderLeader;
+
+  /// Whether all calls to the leader fail.
+  volatile boolean leaderFails;
 
   TransferLab(Path directory) {
     this.directory = directory;
@@ -132,9 +137,16 @@ final class TransferLab implements AutoCloseable {
             () -> Instant.now().plus(ahead),
             System::nanoTime);
     var own = directory.resolve(id);
-    var node = new Transfers(config, own, new LeaderCalls(() -> Optional.of(channel)));
+    var node = new Transfers(config, own, new LeaderCalls(() -> reach(channel)));
     cleanups.addAll(List.of(node::close, channel::shutdownNow, leader::shutdownNow));
     return new Member(id, node, tls, own);
+  }
+
+  private Optional<Channel> reach(Channel leader) {
+    if (leaderFails) {
+      throw Status.DEADLINE_EXCEEDED.asRuntimeException();
+    }
+    return Optional.of(leader);
   }
 
   static Blob blob(byte[] content) {

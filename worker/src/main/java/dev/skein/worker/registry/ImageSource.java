@@ -36,29 +36,4 @@ public interface ImageSource {
       super(message);
     }
   }
-
-  /// A repository of a registry, and nothing else.
-  static ImageSource of(Registry registry) {
-    return new ImageSource() {
-      @Override
-      public String currentDigest() throws IOException {
-        return registry.currentDigest();
-      }
-
-      @Override
-      public <T> T manifest(String reference, Registry.Reader<T> reader) throws IOException {
-        return registry.manifest(reference, reader);
-      }
-
-      @Override
-      public <T> T config(Blob config, Registry.Reader<T> reader) throws IOException {
-        return registry.config(config.getDigest(), reader);
-      }
-
-      @Override
-      public InputStream layer(Blob layer, long offset) throws IOException {
-        return registry.layer(layer.getDigest(), offset);
-      }
-    };
-  }
 }

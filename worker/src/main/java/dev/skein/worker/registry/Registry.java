@@ -1,6 +1,7 @@
 package dev.skein.worker.registry;
 
 import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Blob;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -18,7 +19,7 @@ import org.slf4j.LoggerFactory;
 /// One repository of a registry, by the protocol that Docker's and OCI's registries share. It
 /// repeats a request that finds the registry overloaded or is broken off. Safe for any thread; its
 /// calls block, but not on a registry that has fallen silent.
-public final class Registry implements AutoCloseable {
+public final class Registry implements ImageSource, AutoCloseable {
 
   /// The media types of indexes and manifests.
   public static final List<String> MANIFEST_TYPES =
@@ -62,8 +63,7 @@ public final class Registry implements AutoCloseable {
     T read(byte[] bytes, String type) throws IOException;
   }
 
-  /// The digest that the image's tag has now, or "" when the registry does not tell without sending
-  /// the manifest.
+  @Override
   public String currentDigest() throws IOException {
     var path = manifestPath(image.reference());
     return ask(
@@ -85,16 +85,18 @@ public final class Registry implements AutoCloseable {
     return answer.header("Docker-Content-Digest");
   }
 
-  /// The manifest or index of a tag or digest. If the reader refuses it, the next host is asked.
+  /// If the reader refuses it, the next host is asked.
+  @Override
   public <T> T manifest(String reference, Reader<T> reader) throws IOException {
     return ask(
         capability(reference),
         host -> read(host.ask("GET", manifestPath(reference), MANIFESTS), reader));
   }
 
-  /// An image's configuration. If the reader refuses it, the next host is asked.
-  public <T> T config(String digest, Reader<T> reader) throws IOException {
-    return ask("pull", host -> read(host.ask("GET", blobPath(digest), ANYTHING), reader));
+  /// If the reader refuses it, the next host is asked.
+  @Override
+  public <T> T config(Blob config, Reader<T> reader) throws IOException {
+    return ask("pull", host -> read(host.ask("GET", blobPath(config), ANYTHING), reader));
   }
 
   private static <T> T read(Answer answer, Reader<T> reader) throws IOException {
@@ -102,11 +104,11 @@ public final class Registry implements AutoCloseable {
         answer.document(DOCUMENT_BYTES_MAX), answer.header("Content-Type").split(";", 2)[0]);
   }
 
-  /// A layer from `offset` on.
-  public InputStream layer(String digest, long offset) throws IOException {
+  @Override
+  public InputStream layer(Blob layer, long offset) throws IOException {
     var headers =
         offset == 0 ? ANYTHING : Map.of("Accept", "*/*", "Range", "bytes=" + offset + "-");
-    var answer = ask("pull", host -> host.ask("GET", blobPath(digest), headers));
+    var answer = ask("pull", host -> host.ask("GET", blobPath(layer), headers));
     try {
       var body = answer.body();
       body.skipNBytes(answer.status() == 206 ? 0 : offset);
@@ -126,8 +128,8 @@ public final class Registry implements AutoCloseable {
     return "/" + image.repository() + "/manifests/" + reference;
   }
 
-  private String blobPath(String digest) {
-    return "/" + image.repository() + "/blobs/" + digest;
+  private String blobPath(Blob blob) {
+    return "/" + image.repository() + "/blobs/" + blob.getDigest();
   }
 
   /// A digest has a colon, and a tag has none.

@@ -14,11 +14,10 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,12 +43,13 @@ public final class Holdings {
   /// The checks that were asked for and have not ended. A thread runs while there are some.
   private final AtomicInteger wanted = new AtomicInteger();
 
-  /// The images that were found complete, by digest. Only the checks use it.
-  private final Set<String> complete = new HashSet<>();
+  /// The images that were found complete in this session, by digest.
+  private final Set<String> complete = ConcurrentHashMap.newKeySet();
 
   /// For each of their blobs, when the latest image with it was found so.
-  private final Map<String, Instant> heldSince = new HashMap<>();
+  private final Map<String, Instant> heldSince = new ConcurrentHashMap<>();
 
+  private volatile Instant sessionBeganAt;
   private volatile boolean failed;
   private volatile long checkedAt;
 
@@ -58,6 +58,16 @@ public final class Holdings {
     this.store = store;
     this.leader = leader;
     this.wallClock = wallClock;
+    sessionBeganAt = wallClock.instant();
+  }
+
+  /// Keeps all blobs for a while. After a restore the leader names the holders of the backup's
+  /// time, and it may take minutes to learn that they are gone and that this node has the last
+  /// copy.
+  void sessionBegan() {
+    sessionBeganAt = wallClock.instant();
+    heldSince.clear();
+    complete.clear();
   }
 
   /// Returns when this node has these blobs of pushed images, and offers them to other nodes.
@@ -217,12 +227,10 @@ public final class Holdings {
             .map(Blob::getDigest)
             .collect(Collectors.toSet());
     var abandoned = wallClock.instant().minus(UNREFERENCED);
-    for (var blob : store.list()) {
-      var digest = blob.digest();
-      if (!held.contains(digest)
-          && (blob.used().isBefore(abandoned)
-              || blob.used().isBefore(heldSince.getOrDefault(digest, Instant.MIN)))) {
-        store.remove(digest);
+    var others = sessionBeganAt.isBefore(abandoned) ? abandoned : Instant.MIN;
+    for (var digest : store.list()) {
+      if (!held.contains(digest)) {
+        store.removeUnused(digest, heldSince.getOrDefault(digest, others));
       }
     }
     heldSince.keySet().retainAll(held);

@@ -192,9 +192,7 @@ public final class LayerCache {
   public List<String> keys() throws IOException {
     var keys = new ArrayList<String>();
     for (var each : directories()) {
-      new BlobStore(each)
-          .list()
-          .forEach(blob -> keys.add(each.getFileName() + "/" + blob.digest()));
+      new BlobStore(each).list().forEach(digest -> keys.add(each.getFileName() + "/" + digest));
     }
     return keys;
   }
@@ -204,10 +202,9 @@ public final class LayerCache {
     for (var each : directories()) {
       var store = new BlobStore(each);
       store.removePartial(before);
-      for (var blob : store.list()) {
-        if (blob.used().isBefore(before)
-            && !keys.contains(each.getFileName() + "/" + blob.digest())) {
-          store.remove(blob.digest());
+      for (var digest : store.list()) {
+        if (!keys.contains(each.getFileName() + "/" + digest)) {
+          store.removeUnused(digest, before);
         }
       }
     }

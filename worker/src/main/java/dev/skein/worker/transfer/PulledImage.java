@@ -62,7 +62,7 @@ public final class PulledImage implements ImageSource, AutoCloseable {
       throw e;
     } catch (IOException _) {
       var _ = wasWrong(config);
-      return registry.config(config.getDigest(), reader);
+      return registry.config(config, reader);
     }
   }
 
@@ -70,7 +70,7 @@ public final class PulledImage implements ImageSource, AutoCloseable {
   public InputStream layer(Blob layer, long offset) throws IOException {
     var digest = layer.getDigest();
     if (!BlobStore.isDigest(digest) || wrongBlobs.contains(digest)) {
-      return registry.layer(digest, offset);
+      return registry.layer(layer, offset);
     }
     try {
       return cache.store(repository).open(digest, offset);
@@ -100,7 +100,7 @@ public final class PulledImage implements ImageSource, AutoCloseable {
         var request = Peers.request(blob, repository).setOffset(offset);
         return peers.open(holders.getFirst(), request.build());
       }
-      var content = registry.layer(blob.getDigest(), offset);
+      var content = registry.layer(blob, offset);
       if (download == null || alone) {
         return content;
       }

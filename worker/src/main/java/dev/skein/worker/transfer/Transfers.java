@@ -1,8 +1,11 @@
 package dev.skein.worker.transfer;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.skein.host.file.BlobStore;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.ImageName;
+import dev.skein.model.Sha256;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Announcement;
 import dev.skein.proto.v1.Blob;
@@ -14,8 +17,10 @@ import dev.skein.proto.v1.Peer;
 import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.registry.Registry;
+import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -36,6 +41,10 @@ public final class Transfers implements AutoCloseable {
   /// The directory of the [LayerCache], within the worker's.
   public static final String CACHE = "layers";
 
+  /// Within the worker's directory: has an empty file for each tag that was last known to be the
+  /// cluster's, named by the tag's SHA-256.
+  public static final String TAGS = "cluster-tags";
+
   private static final Logger LOG = LoggerFactory.getLogger(Transfers.class);
 
   /// How long the leader's permission counts on one connection.
@@ -47,6 +56,7 @@ public final class Transfers implements AutoCloseable {
   private final TransferConfig config;
   private final LeaderCalls leader;
   private final BlobStore store;
+  private final Path tags;
   private final LayerCache cache;
   private final Holdings holdings;
   private final LongAdder sent = new LongAdder();
@@ -66,6 +76,7 @@ public final class Transfers implements AutoCloseable {
     this.config = config;
     this.leader = leader;
     store = BlobStore.ofWorker(directory);
+    tags = directory.resolve(TAGS);
     cache = new LayerCache(directory.resolve(CACHE), config.nanoTime());
     holdings = new Holdings(this, store, leader, config.wallClock());
   }
@@ -84,13 +95,32 @@ public final class Transfers implements AutoCloseable {
   }
 
   /// What the leader says of an image. Without an answer, the image is one for the registry alone.
-  public Location locate(ImageName name) {
+  ///
+  /// @throws IOException if there is no answer for a tag that was the cluster's: a registry may
+  ///     have
+  ///     a stranger's image under that name
+  public Location locate(ImageName name) throws IOException {
+    var known = tags.resolve(Sha256.hex(name.withDigest("").toString().getBytes(UTF_8)));
+    var isPinned = !name.digest().isEmpty();
+    Location location;
     try {
-      return locate(LocateRequest.newBuilder().setImage(name.toString()).build());
+      location = locate(LocateRequest.newBuilder().setImage(name.toString()).build());
     } catch (IOException e) {
+      var isOlder = Status.fromThrowable(e).getCode() == Status.Code.UNIMPLEMENTED;
+      if (!isPinned && !isOlder && Files.exists(known)) {
+        throw new IOException(
+            name.familiar() + " is an image of the cluster, but " + e.getMessage(), e);
+      }
       LOG.info("only the registry is asked for {}: {}", name, e.getMessage());
       return Location.getDefaultInstance();
     }
+    if (location.getBlobsCount() > 0 || location.getWithheld()) {
+      Files.createDirectories(tags);
+      Files.write(known, new byte[0]);
+    } else if (!isPinned) {
+      Files.deleteIfExists(known);
+    }
+    return location;
   }
 
   private Location locate(LocateRequest request) throws IOException {
@@ -191,6 +221,7 @@ public final class Transfers implements AutoCloseable {
 
   /// Tells a leader, which may be a new one, what this node has. Doesn't block.
   public void sessionBegan() {
+    holdings.sessionBegan();
     unannounced.set(true);
     Thread.ofVirtual().name("transfer-offer").start(this::tend);
   }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
+import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -90,9 +91,9 @@ class RegistryTest {
 
     try (var registry = open(server.host())) {
       assertThat(registry.manifest("1", text)).isEqualTo("whole");
-      assertThat(registry.config(DIGEST, text)).isEqualTo("whole");
+      assertThat(registry.config(blob(DIGEST), text)).isEqualTo("whole");
       // This server ignores the range.
-      assertThat(registry.layer(DIGEST, 2)).hasContent("ole");
+      assertThat(registry.layer(blob(DIGEST), 2)).hasContent("ole");
     }
     registries().login(server.host(), PASSWORD, Duration.ZERO);
     assertThat(server.requests).hasSize(9);
@@ -281,7 +282,7 @@ class RegistryTest {
     layers.start();
     try (var registry = open("127.0.0.1:" + layers.getAddress().getPort())) {
       for (var digest : List.of("sha256:whole", "sha256:endless")) {
-        try (var layer = registry.layer(digest, 0)) {
+        try (var layer = registry.layer(blob(digest), 0)) {
           assertThat(layer.readNBytes(3)).hasSize(3);
         }
       }
@@ -289,5 +290,9 @@ class RegistryTest {
       layers.stop(0);
     }
     assertThat(ports).hasSize(1);
+  }
+
+  private static Blob blob(String digest) {
+    return Blob.newBuilder().setDigest(digest).build();
   }
 }

@@ -197,7 +197,7 @@ final class ImageStore {
     try (var registry = registries.open(name, logins, PATIENCE);
         var shared =
             transfers != null && location.getShared() ? transfers.pulled(name, registry) : null) {
-      return work.read(shared == null ? ImageSource.of(registry) : shared);
+      return work.read(shared == null ? registry : shared);
     }
   }
 

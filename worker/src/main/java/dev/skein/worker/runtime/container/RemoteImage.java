@@ -16,10 +16,6 @@ import java.util.stream.Stream;
 
 /// The documents of an image that is not unpacked yet.
 record RemoteImage(ImageName name, ImageSource source) {
-  RemoteImage(ImageName name, Registry registry) {
-    this(name, ImageSource.of(registry));
-  }
-
   /// A document as it came, whose digest is known to be right.
   record Document(ByteString bytes, JsonObject json, Descriptor descriptor) {}
 

@@ -221,9 +221,14 @@ final class ProjectStoryTest {
   @Test
   @Order(4)
   void theNextLeaderFinishesADeploymentAndNoEntryIsLost() throws Exception {
-    var leader = lab.leader(SOON);
-    var other = lab.nodes().stream().filter(node -> node != leader).findFirst().orElseThrow();
     var redis = tasks("guestbook_redis").getFirst();
+    var leader = leaderOtherThan(nodeOf(redis));
+    for (var node : lab.nodes()) {
+      Await.soon(node + " serves", () -> project.page(node));
+    }
+    var other = lab.nodes().stream().filter(node -> node != leader).findFirst().orElseThrow();
+    // A task that starts there could not look up Redis without the daemon.
+    cli(other).ok("node", "update", "--availability=pause", leader.name());
     var acknowledged = new ArrayList<String>();
 
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -257,6 +262,7 @@ final class ProjectStoryTest {
       }
     }
 
+    cli(other).ok("node", "update", "--availability=active", leader.name());
     assertChangedPages();
     assertThat(tasks("guestbook_redis"))
         .map(task -> Json.text(task, "ID"))
@@ -272,6 +278,19 @@ final class ProjectStoryTest {
     assertThat(stored.lines())
         .containsAll(acknowledged)
         .containsOnlyOnce("Welcome to the guestbook.");
+  }
+
+  /// A node without its daemon does not learn of new tasks, so its Redis could not answer them.
+  private static LabNode leaderOtherThan(LabNode redis) throws IOException {
+    while (true) {
+      var leader = lab.leader(SOON);
+      if (leader != redis) {
+        return leader;
+      }
+      redis.kill();
+      lab.leader(SOON);
+      redis.start();
+    }
   }
 
   private static boolean webRolls() throws IOException {

@@ -73,11 +73,12 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The store without Raft, for the tests of other modules. -->
+            <!-- The store without Raft and sample objects, for the tests of other modules. -->
             <id>test-jar</id>
             <phase>package</phase>
             <configuration>
               <includes>
+                <include>dev/skein/state/Fixtures*</include>
                 <include>dev/skein/state/InMemoryStore*</include>
               </includes>
             </configuration>

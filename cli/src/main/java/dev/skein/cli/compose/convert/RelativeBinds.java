@@ -28,7 +28,7 @@ import java.util.stream.Collectors;
 /// |---|---|
 /// | a file, or a directory that services only read | the image |
 /// | a directory that a service may write to | a volume that starts with the image's files |
-/// | a missing or empty directory | an empty volume |
+/// | a missing directory | an empty volume |
 final class RelativeBinds {
   private static final int NAME_CHARACTERS = 40;
   private static final int NAMED_MAX = 5;
@@ -101,8 +101,9 @@ final class RelativeBinds {
         return Kind.FILE;
       }
       if (attributes.isDirectory()) {
-        try (var entries = Files.newDirectoryStream(source)) {
-          return entries.iterator().hasNext() ? Kind.DIRECTORY : Kind.NOTHING;
+        // Even an empty one is a seed, which lets the container's user write to its volume.
+        try (var _ = Files.newDirectoryStream(source)) {
+          return Kind.DIRECTORY;
         }
       }
       bind.error(

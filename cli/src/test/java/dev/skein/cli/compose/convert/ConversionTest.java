@@ -595,6 +595,14 @@ class ConversionTest {
   }
 
   @Test
+  void anEmptyDirectoryIsASeed() throws IOException {
+    Files.createDirectory(directory.resolve("uploads"));
+    var converted = convert("services: {web: {image: a, volumes: ['./uploads:/uploads']}}");
+    assertThat(converted.container("web").getMounts(0).getVolumeOptions().getSeedImage())
+        .isEqualTo(converted.conversion().shipments().getFirst().tag());
+  }
+
+  @Test
   void sharersThatAreSpreadGetAWarningUnlessAConstraintJoinsThem() throws IOException {
     var file =
         """

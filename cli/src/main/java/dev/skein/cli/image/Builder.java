@@ -99,7 +99,7 @@ record Builder(Kind kind, Tool tool) {
     var variables = new HashMap<String, String>();
     if (kind != Kind.DOCKER) {
       // OCI's format has no HEALTHCHECK and no SHELL.
-      command.addAll(List.of("build", "--layers", "--format=docker"));
+      command.addAll(List.of("build", "--layers", "--force-rm", "--format=docker"));
     } else if (tool.ask("buildx", "version") != null) {
       command.addAll(List.of("buildx", "build", "--load"));
       variables.put("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");

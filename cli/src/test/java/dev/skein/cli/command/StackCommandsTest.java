@@ -207,6 +207,8 @@ class StackCommandsTest {
     assertThat(stack("deploy", "web").err()).contains("use --service web");
     assertThat(skein.run("stack", "logs", "web").err()).contains("use --service web");
     assertThat(stack("deploy", "shop", "wbe").err()).contains("no service \"wbe\"");
+    assertThat(stack("deploy", "-f", "missing.yaml").err()).contains("missing.yaml");
+    assertThat(stack("deploy", "-f", "a", "-c", "b").code()).isEqualTo(2);
     assertThat(stack("deploy", "--prune", "-s", "web").code()).isEqualTo(2);
     Files.writeString(project.resolve("compose.yaml"), "services:\n  web:\n    imgae: a\n");
     assertThat(stack("deploy").err()).contains("compose.yaml:3", "imgae");

@@ -19,6 +19,7 @@ import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
 import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
@@ -199,6 +200,14 @@ final class Rehearsal {
     }
     for (var step : steps) {
       warn("service " + step.spec().getName(), step.keptBinds());
+      var running = step.running();
+      if (running != null
+          && step.action() == ServiceStep.Action.NONE
+          && running.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY) {
+        answer.addWarnings(
+            "service %1$s: only its canaries are up to date; go on with \"skein service promote %1$s\""
+                .formatted(step.spec().getName()));
+      }
       isHealthy &= step.action() == ServiceStep.Action.NONE;
       if (step.action() != ServiceStep.Action.NONE && step.action() != ServiceStep.Action.WATCH) {
         problems.check("service " + step.spec().getName(), () -> service(before, step));

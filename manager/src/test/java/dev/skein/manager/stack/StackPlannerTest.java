@@ -240,6 +240,10 @@ class StackPlannerTest extends StackWorld {
     container("web").addEnv("A=1");
     deployed();
     assertThat(status().getServices(0).getMessage()).contains("waits to be promoted");
+    assertThat(deployed().getWarningsList())
+        .singleElement()
+        .asString()
+        .contains("only its canaries");
     world.promote(service("web").getId()).passWorking(ofSeconds(30));
     rollBack(0);
     finish();

@@ -6,6 +6,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +17,7 @@ final class ComposeFlags {
       List.of(
           Flag.list("compose-file", 'c', "list", "A Compose file, or - for standard input")
               .byDefault("the usual names"),
+          Flag.list("file", 'f', "list", "The same as -c, as Compose calls it"),
           Flag.list("env-file", "list", "A file with variables").byDefault(".env"),
           Flag.list("profile", "list", "Include the services of a profile"),
           Flag.string("project-directory", "path", "The directory of relative paths and of .env")
@@ -30,7 +32,10 @@ final class ComposeFlags {
   /// @param services the services on the command line
   static ComposeOptions options(
       CommandContext context, Arguments arguments, String name, List<String> services) {
-    var files = new ArrayList<String>();
+    if (arguments.has("file") && arguments.has("compose-file")) {
+      throw new UsageException("the order of the files counts: give all with -c, or all with -f");
+    }
+    var files = new ArrayList<>(arguments.texts("file"));
     for (var value : arguments.texts("compose-file")) {
       // As with Docker's client, commas separate files too.
       files.addAll(List.of(value.split(",", -1)));

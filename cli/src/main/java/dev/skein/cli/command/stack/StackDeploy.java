@@ -100,7 +100,7 @@ final class StackDeploy {
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
     var request = request(arguments, stack, requireNonNull(conversion), chosen);
-    if (words.size() == 1 && !arguments.has("compose-file")) {
+    if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
     }
 

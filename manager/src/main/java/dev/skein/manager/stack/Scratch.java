@@ -20,6 +20,9 @@ import java.util.List;
 final class Scratch {
   private static final Admission ADMISSION = new Admission(List::of, new SecureRandom());
 
+  /// Room for the version and the times that an object gets when it is committed.
+  private static final int STAMP_BYTES = 256;
+
   private final Instant now;
   private final List<Change> changes = new ArrayList<>();
   private ClusterState state;
@@ -62,8 +65,14 @@ final class Scratch {
     return admitted.warnings();
   }
 
+  /// Refuses an object that the log would not take: a deployment would try it for ever.
   <M extends Message> void update(Kind<M> kind, M object) throws Rejection {
-    apply(List.of(ChangeSets.update(kind, object)));
+    var change = ChangeSets.update(kind, object);
+    var limit = ChangeSets.bytesMax(change) - STAMP_BYTES;
+    if (change.getSerializedSize() > limit) {
+      throw invalid("its %d bytes exceed the limit of %d", change.getSerializedSize(), limit);
+    }
+    apply(List.of(change));
   }
 
   /// Applies all or none.

@@ -263,7 +263,8 @@ final class ProjectStoryTest {
     }
 
     cli(other).ok("node", "update", "--availability=active", leader.name());
-    assertChangedPages();
+    // The former leader serves its old task until it has a session again.
+    Await.until("all nodes serve the new tasks", LONG, ProjectStoryTest::assertChangedPages);
     assertThat(tasks("guestbook_redis"))
         .map(task -> Json.text(task, "ID"))
         .containsExactly(Json.text(redis, "ID"));

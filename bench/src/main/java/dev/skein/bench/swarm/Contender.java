@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 
 /// A swarm whose nodes each have their own network namespace and containerd. Skein's and Docker's
 /// differ only in the launcher: all else goes through Docker's API.
@@ -90,6 +91,15 @@ final class Contender implements AutoCloseable {
         throw new IOException(node.name() + " did not pull " + image + ": " + said);
       }
     }
+  }
+
+  /// The process of a node's daemon.
+  ProcessHandle daemon(DevNode node) throws IOException {
+    var launched = node.process().orElseThrow();
+    return Stream.concat(Stream.of(launched), launched.descendants())
+        .filter(process -> process.info().command().orElse("").matches(".*/(java|dockerd)"))
+        .findFirst()
+        .orElseThrow();
   }
 
   /// The memory of a node's daemons, without shims.

@@ -90,7 +90,7 @@ final class Replicas implements AutoCloseable {
     Json.make(spec, "Mode.Replicated").addProperty("Replicas", replicas);
     var begin = System.nanoTime();
     client.post(target, spec);
-    return await(begin, () -> running().size() == replicas);
+    return await(client, begin, () -> running().size() == replicas);
   }
 
   double killContainer() throws IOException {
@@ -108,6 +108,7 @@ final class Replicas implements AutoCloseable {
   /// Waits until as many tasks run as before, new ones among them, and each has its process.
   private double awaitReplacement(List<String> before) throws IOException {
     return await(
+        client,
         System.nanoTime(),
         () -> {
           var now = running();
@@ -136,11 +137,11 @@ final class Replicas implements AutoCloseable {
   }
 
   /// Asks ever more rarely, so that asking costs little and the error stays near 3 %.
-  private double await(long begin, DevCluster.Check check) throws IOException {
+  static double await(EngineClient client, long begin, DevCluster.Check check) throws IOException {
     while (!check.done()) {
       var waited = System.nanoTime() - begin;
       if (waited > LIMIT.toNanos()) {
-        throw new IOException(name + " does not get there: " + client.list("/tasks"));
+        throw new IOException("the tasks do not get there: " + client.list("/tasks"));
       }
       LockSupport.parkNanos(Math.max(POLL_MIN.toNanos(), waited / 30));
     }
@@ -152,7 +153,7 @@ final class Replicas implements AutoCloseable {
   public void close() throws IOException {
     try (client) {
       client.deleteIfPresent("/services/" + name);
-      await(System.nanoTime(), () -> processes().isEmpty());
+      await(client, System.nanoTime(), () -> processes().isEmpty());
     }
   }
 }

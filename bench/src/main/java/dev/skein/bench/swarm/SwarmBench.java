@@ -60,8 +60,7 @@ public final class SwarmBench {
     Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
     var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, sizes);
     var docker = run(dockerd, sizes);
-    Figures.print(
-        "median (least-most)", "%-22s %-22s Docker/Skein".formatted("Skein", "Docker Swarm"));
+    printHeading();
     skein.forEach((row, own) -> print(row, own, Objects.requireNonNull(docker.get(row))));
     var failed =
         skein.entrySet().stream()
@@ -77,7 +76,12 @@ public final class SwarmBench {
     return args.length > index ? Integer.parseInt(args[index]) : otherwise;
   }
 
-  private static void print(String row, List<Double> skein, List<Double> docker) {
+  static void printHeading() {
+    Figures.print(
+        "median (least-most)", "%-22s %-22s Docker/Skein".formatted("Skein", "Docker Swarm"));
+  }
+
+  static void print(String row, List<Double> skein, List<Double> docker) {
     var ratio =
         skein.isEmpty() || docker.isEmpty()
             ? "-"

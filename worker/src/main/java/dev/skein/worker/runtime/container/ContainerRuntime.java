@@ -390,7 +390,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   @Override
   public Execution exec(String taskId, List<String> command, Duration timeout) throws IOException {
     findRunning(taskId);
-    return new JoinedProcess(engine, taskId, unique("probe"), daemonId)
+    return new JoinedProcess(engine, services.containment(), taskId, unique("probe"), daemonId)
         .run(command, services.directory(taskId).path(), timeout);
   }
 

@@ -2,7 +2,9 @@ package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.ExecRequest;
 import dev.skein.containerd.ProcessRequest;
+import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.ProcessTree;
+import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
@@ -24,13 +26,15 @@ final class JoinedProcess {
   private static final Duration CUT_PERIOD = Duration.ofMillis(200);
 
   private final Engine engine;
+  private final Containment containment;
   private final ProcessRequest process;
 
   /// In the environment of the command and whatever it starts.
   private final String mark;
 
   /// @param id of the command's own
-  JoinedProcess(Engine engine, String taskId, String id, String daemonId) {
+  JoinedProcess(Engine engine, Containment containment, String taskId, String id, String daemonId) {
+    this.containment = containment;
     this.engine = engine;
     process = ProcessRequest.newBuilder().setContainerId(taskId).setExecId(id).build();
     mark = "SKEIN_PROBE=" + daemonId + "/" + id;
@@ -62,7 +66,9 @@ final class JoinedProcess {
         engine.await(process, TaskRuntime.KILL_TIMEOUT);
       } finally {
         // Also what a command that has ended left behind: each probe would add to it.
-        tree.kill();
+        if (hasLeftovers()) {
+          tree.kill();
+        }
         engine.leave(process);
       }
       return new Execution(code, timedOut, beginning(output));
@@ -70,6 +76,13 @@ final class JoinedProcess {
       cutter.interrupt();
       Files.deleteIfExists(output);
     }
+  }
+
+  /// Looks only into the container. The tree reads all processes of the machine, which is too much
+  /// for each probe of each container.
+  private boolean hasLeftovers() throws IOException {
+    return containment.processes(process.getContainerId(), null).stream()
+        .anyMatch(pid -> ProcFs.hasEnvironment(pid, mark));
   }
 
   /// Cuts the file again and again until interrupted: a command may write until the disk is full.

@@ -235,6 +235,18 @@ class ContainerRuntimeTest {
   }
 
   @Test
+  void whatACommandLeavesBehindIsKilled() throws Exception {
+    lab.run(ContainerLab.task("leftovers", lab.image, "sleep", "1000"));
+    var script = "sleep 900 >/dev/null 2>&1 &";
+
+    var ended =
+        lab.runtime().exec("leftovers", List.of("sh", "-c", script), Duration.ofSeconds(20));
+
+    assertThat(ended.code()).isZero();
+    ContainerLab.await(() -> lab.runtime().access().processes("leftovers").size() == 1);
+  }
+
+  @Test
   void theNextDaemonFindsWhatRunsAndWhatHasEnded() throws Exception {
     lab.shell("runs", "echo before; while [ ! -e /go ]; do sleep 0.01; done; echo after; exit 21");
     lab.shell("ends", "while [ ! -e /go ]; do sleep 0.01; done; exit 22");

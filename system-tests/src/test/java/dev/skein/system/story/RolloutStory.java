@@ -33,6 +33,11 @@ abstract class RolloutStory {
     return Tasks.ids(Tasks.awaitRunning(m1, "web", REPLICAS));
   }
 
+  /// A command returns when the tasks are stable, which may be just before the leader records that.
+  private void awaitCompleted() throws Exception {
+    Await.soon("the update is completed", () -> assertThat(updateState()).isEqualTo("completed"));
+  }
+
   private String updateState() {
     return cli.ok("service", "inspect", "web", "--format", "{{.UpdateStatus.State}}");
   }
@@ -53,7 +58,7 @@ abstract class RolloutStory {
     try (var load = HttpLoad.start(CLIENTS, CLUSTER.nodes(), WEB)) {
       load.awaitMore(100, SOON);
       cli.ok("service", "update", "--env-add", "COLOUR=green", "web");
-      assertThat(updateState()).isEqualTo("completed");
+      awaitCompleted();
       assertThat(running()).doesNotContainAnyElementsOf(before);
       // The old tasks end only now, after their last connections.
       Await.soon(
@@ -118,7 +123,7 @@ abstract class RolloutStory {
         .contains("service update paused", "exit (7)");
     assertThat(updateState()).isEqualTo("paused");
     cli.ok("service", "update", "--force", "web", "--", "skein", "whoami");
-    assertThat(updateState()).isEqualTo("completed");
+    awaitCompleted();
     assertThat(running()).hasSize(REPLICAS);
   }
 

@@ -35,7 +35,8 @@
     <maven.compiler.release>25</maven.compiler.release>
 
     <!-- Runtime libraries. -->
-    <bouncycastle.version>1.82</bouncycastle.version>
+    <acme4j.version>4.0.0</acme4j.version>
+    <bouncycastle.version>1.83</bouncycastle.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <conscrypt.version>2.9.0</conscrypt.version>
     <dnsjava.version>3.6.5</dnsjava.version>
@@ -232,6 +233,16 @@
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcpkix-jdk18on</artifactId>
         <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcprov-jdk18on</artifactId>
+        <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.shredzone.acme4j</groupId>
+        <artifactId>acme4j-client</artifactId>
+        <version>${acme4j.version}</version>
       </dependency>
       <dependency>
         <groupId>org.conscrypt</groupId>

@@ -3,6 +3,7 @@ package dev.skein.state;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.skein.model.FileReference;
+import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Image;
@@ -41,6 +42,9 @@ public final class Kinds {
   public static final Kind<StackDefinition> STACK_DEFINITION =
       new Kind<>(StackDefinition.getDefaultInstance(), 16 * Limits.OBJECTS);
 
+  public static final Kind<Certificate> CERTIFICATE =
+      new NamedKind<>(Certificate.getDefaultInstance(), Limits.CERTIFICATES);
+
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
       withTheOthers(
@@ -54,7 +58,8 @@ public final class Kinds {
               SERVICE,
               TASK,
               STACK_DEFINITION,
-              STACK));
+              STACK,
+              CERTIFICATE));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

@@ -27,6 +27,12 @@ public final class Limits {
   /// Configs of a cluster, and likewise its secrets.
   public static final int CONFIGS = 10_000;
 
+  /// Routes of a cluster.
+  public static final int ROUTES = 10_000;
+
+  /// Has room for one for each route, and for those that are kept for routes that may return.
+  public static final int CERTIFICATES = 2 * ROUTES;
+
   /// Objects of any other kind.
   public static final int OBJECTS = 4_096;
 

@@ -8,6 +8,7 @@ import io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.NettySslContextServerCredentials;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
@@ -80,7 +81,8 @@ final class Handshake {
   }
 
   private static SslContextBuilder configure(SslContextBuilder builder) {
-    return GrpcSslContexts.configure(builder)
+    // By itself gRPC would load the native TLS library that is there for the HTTP proxy.
+    return GrpcSslContexts.configure(builder, SslProvider.JDK)
         .protocols(PROTOCOL)
         .sessionTimeout(LONGER_THAN_TICKETS.toSeconds());
   }

@@ -1,0 +1,74 @@
+package dev.skein.model;
+
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.RoutingConfig;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// What follows from a route and from the cluster's settings for routes.
+public final class Routes {
+  public static final int HTTP_PORT = 80;
+  public static final int HTTPS_PORT = 443;
+  public static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(60);
+  public static final Duration IDLE_TIMEOUT = Duration.ofHours(1);
+
+  /// Begins the name of the certificate that a secret holds.
+  public static final String SECRET_PREFIX = "secret:";
+
+  /// Reserved names (RFC 6761, 6762 and 8375), and customary ones that are not in the public DNS.
+  private static final List<String> PRIVATE_SUFFIXES =
+      List.of(
+          ".localhost",
+          ".local",
+          ".internal",
+          ".test",
+          ".example",
+          ".invalid",
+          ".home.arpa",
+          ".lan",
+          ".home",
+          ".corp");
+
+  private Routes() {}
+
+  /// The host with the path, which no two routes share.
+  public static String address(Route route) {
+    return route.getHost() + route.getPath();
+  }
+
+  public static boolean isWildcard(String host) {
+    return host.startsWith("*.");
+  }
+
+  /// Whether no public CA can check the name.
+  public static boolean isPrivate(String host) {
+    return !host.contains(".") || PRIVATE_SUFFIXES.stream().anyMatch(host::endsWith);
+  }
+
+  /// The route's `tls` with its default.
+  public static RouteTls tls(Route route) {
+    if (route.getTls() != RouteTls.ROUTE_TLS_UNSPECIFIED) {
+      return route.getTls();
+    }
+    return isPrivate(route.getHost()) ? RouteTls.ROUTE_TLS_INTERNAL : RouteTls.ROUTE_TLS_ACME;
+  }
+
+  /// The name of the certificate that nodes serve for the route; null if they don't end its TLS.
+  public static @Nullable String certificateName(Route route) {
+    return switch (tls(route)) {
+      case ROUTE_TLS_ACME, ROUTE_TLS_INTERNAL -> route.getHost();
+      case ROUTE_TLS_SECRET -> SECRET_PREFIX + route.getCertificateSecret();
+      default -> null;
+    };
+  }
+
+  public static int httpPort(RoutingConfig config) {
+    return config.getHttpPort() == 0 ? HTTP_PORT : config.getHttpPort();
+  }
+
+  public static int httpsPort(RoutingConfig config) {
+    return config.getHttpsPort() == 0 ? HTTPS_PORT : config.getHttpsPort();
+  }
+}

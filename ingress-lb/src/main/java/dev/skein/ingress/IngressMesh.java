@@ -1,5 +1,8 @@
 package dev.skein.ingress;
 
+import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.RoutingUpdate;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /// One node's routing mesh: serves every published port and carries each client to a ready replica.
@@ -19,6 +22,21 @@ public interface IngressMesh extends AutoCloseable {
   /// replicas keep their connections but get no new ones. Ports that can't be bound are retried. A
   /// closed mesh serves none: a last table may come while a node leaves its swarm.
   MeshStatus apply(EndpointTable table);
+
+  /// Gives the HTTP proxy its settings, keys and password files. Does not block. Until the first
+  /// complete update, a proxy that an earlier daemon has left keeps what it has.
+  ///
+  /// @param update complete or a change, never one of several parts
+  /// @return completes when the proxy serves the update and the latest table, or when no proxy is
+  ///     needed
+  default CompletableFuture<Void> route(RoutingUpdate update) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /// The HTTP proxy's counters. They don't fall when a proxy is replaced. Blocks for a moment.
+  default ProxyStats httpStats() {
+    return ProxyStats.getDefaultInstance();
+  }
 
   /// Which ports of the last table are bound now.
   MeshStatus status();

@@ -1,7 +1,13 @@
 package dev.skein.ingress;
 
+import dev.skein.model.Ports;
+import dev.skein.proto.v1.MeshEndpoint;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.PortConfig;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +53,18 @@ public record Endpoint(
     this(taskId, host, port, state, null);
   }
 
+  /// The service's replicas that this node can reach for the port's target and protocol.
+  public static List<Endpoint> behind(MeshService service, PortConfig port) {
+    var behind = new LinkedHashMap<String, Endpoint>();
+    for (var endpoint : service.getEndpointsList()) {
+      var at = portFor(endpoint, port);
+      if (at != null && usable(endpoint.getAddr()) != null) {
+        behind.put(endpoint.getTaskId(), endpoint(endpoint, at));
+      }
+    }
+    return List.copyOf(behind.values());
+  }
+
   /// Whether the replica gets new connections.
   public boolean ready() {
     return state == State.READY;
@@ -76,5 +94,37 @@ public record Endpoint(
               .formatted(taskId, host),
           e);
     }
+  }
+
+  private static Endpoint endpoint(MeshEndpoint endpoint, PortConfig at) {
+    var inside = at.getTaskAddr().isEmpty() ? null : usable(at.getTaskAddr());
+    return new Endpoint(
+        endpoint.getTaskId(),
+        endpoint.getAddr(),
+        at.getPublishedPort(),
+        endpoint.getDraining() ? Endpoint.State.DRAINING : Endpoint.State.READY,
+        inside == null ? null : new InetSocketAddress(inside, at.getTargetPort()));
+  }
+
+  /// Null if this machine can't use the address. Nodes tell their own, and one may name an
+  /// interface that only its machine has; that must not keep the other endpoints from being served.
+  private static @Nullable InetAddress usable(String text) {
+    try {
+      return InetAddress.ofLiteral(text);
+    } catch (IllegalArgumentException e) {
+      return null;
+    }
+  }
+
+  private static @Nullable PortConfig portFor(MeshEndpoint endpoint, PortConfig published) {
+    for (var port : endpoint.getPortsList()) {
+      if (port.getTargetPort() == published.getTargetPort()
+          && Ports.protocol(port) == Ports.protocol(published)
+          && port.getPublishedPort() > 0
+          && port.getPublishedPort() <= PublishedPort.PORT_MAX) {
+        return port;
+      }
+    }
+    return null;
   }
 }

@@ -49,7 +49,10 @@ public final class EndpointPool {
   public synchronized @Nullable Replica acquire(
       Session session, long nowNanos, Collection<Replica> tried) {
     var client = session.affinity();
-    var chosen = client == null ? choose(nowNanos, tried) : chooseFor(client, nowNanos, tried);
+    var chosen = preferredBy(session, nowNanos, tried);
+    if (chosen == null) {
+      chosen = client == null ? choose(nowNanos, tried) : chooseFor(client, nowNanos, tried);
+    }
     if (chosen != null) {
       chosen.sessions.add(session);
       chosen.load.opened();
@@ -141,6 +144,18 @@ public final class EndpointPool {
 
   private synchronized List<Session> sessionsOf(Replica replica) {
     return List.copyOf(replica.sessions);
+  }
+
+  private @Nullable Replica preferredBy(Session session, long nowNanos, Collection<Replica> tried) {
+    var preferred = session.preferred();
+    if (preferred != null) {
+      for (var each : ready) {
+        if (preferred.test(each.taskId) && !each.avoided(nowNanos) && !tried.contains(each)) {
+          return each;
+        }
+      }
+    }
+    return null;
   }
 
   private @Nullable Replica choose(long nowNanos, Collection<Replica> tried) {

@@ -9,6 +9,8 @@ import java.util.Set;
 public final class Replica {
   /// Where the replica listens.
   public final InetSocketAddress address;
+  public final String taskId;
+
   final TaskLoad load;
   final Set<Session> sessions = new HashSet<>();
 
@@ -20,6 +22,7 @@ public final class Replica {
   Replica(Endpoint endpoint, TaskLoad load) {
     this.endpoint = endpoint;
     this.address = endpoint.address();
+    this.taskId = endpoint.taskId();
     this.load = load;
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
+import dev.skein.ingress.socket.Origin;
 import dev.skein.ingress.socket.StreamSocket;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

@@ -4,7 +4,9 @@ import static java.util.stream.Collectors.joining;
 
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
+import dev.skein.ingress.socket.Origin;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.ingress.socket.StreamSocket;
 import dev.skein.proto.v1.AppProtocol;

@@ -2,6 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.balance.Replica;
 import dev.skein.ingress.balance.Session;
+import dev.skein.ingress.socket.Origin;
 import dev.skein.ingress.socket.StreamSocket;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -2,6 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
 import java.io.IOException;
 import java.net.InetAddress;

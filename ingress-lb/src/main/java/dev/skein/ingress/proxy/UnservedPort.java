@@ -2,6 +2,7 @@ package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.socket.DescriptorBudget;
 import java.net.InetAddress;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

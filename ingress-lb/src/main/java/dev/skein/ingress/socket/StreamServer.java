@@ -37,6 +37,20 @@ public final class StreamServer extends LoopSocket {
     return new StreamServer(socket);
   }
 
+  /// Takes over the descriptor of a socket that [#listen] has opened, also in another process.
+  public static StreamServer adopt(int descriptor) {
+    return new StreamServer(new InetSocket(descriptor));
+  }
+
+  /// Where the socket listens.
+  public InetSocketAddress localAddress() throws IOException {
+    var address = socket.localAddress();
+    if (address == null) {
+      throw new IOException("descriptor " + socket.intValue() + " is no bound socket");
+    }
+    return address;
+  }
+
   /// Calls `listener` from now on when there may be connections to accept.
   public void register(IoEventLoop loop, Runnable listener) throws IOException {
     arm(loop, ARMED, _ -> listener.run());

@@ -4,6 +4,7 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;

@@ -8,16 +8,13 @@ import dev.skein.model.Ports;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
-import dev.skein.proto.v1.PortConfig;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// Converts the managers' mesh table for the routing mesh. Pure.
 ///
@@ -36,20 +33,14 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
         .forEach(each -> unreachable.add(each.getTaskId()));
     var ports = new ArrayList<PublishedPort>();
     for (var port : service.getPortsList()) {
-      var behind = new LinkedHashMap<String, Endpoint>();
-      for (var endpoint : service.getEndpointsList()) {
-        var at = portFor(endpoint, port);
-        if (at != null && literal(endpoint.getAddr()) != null) {
-          behind.put(endpoint.getTaskId(), endpoint(endpoint, at));
-        }
-      }
-      unreachable.removeAll(behind.keySet());
+      var behind = Endpoint.behind(service, port);
+      behind.forEach(each -> unreachable.remove(each.taskId()));
       ports.add(
           new PublishedPort(
               service.getServiceId(),
               port.getPublishedPort(),
               Ports.protocol(port),
-              List.copyOf(behind.values()),
+              behind,
               service.hasHoldTime() ? Times.duration(service.getHoldTime()) : null,
               port.getOptions(),
               port.getHostAddr().isEmpty()
@@ -96,37 +87,5 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
         owner.holdTime(),
         owner.options(),
         addresses);
-  }
-
-  private static Endpoint endpoint(MeshEndpoint endpoint, PortConfig at) {
-    var inside = at.getTaskAddr().isEmpty() ? null : literal(at.getTaskAddr());
-    return new Endpoint(
-        endpoint.getTaskId(),
-        endpoint.getAddr(),
-        at.getPublishedPort(),
-        endpoint.getDraining() ? Endpoint.State.DRAINING : Endpoint.State.READY,
-        inside == null ? null : new InetSocketAddress(inside, at.getTargetPort()));
-  }
-
-  /// Null if this machine can't use the address. Nodes tell their own, and one may name an
-  /// interface that only its machine has; that must not keep the other endpoints from being served.
-  private static @Nullable InetAddress literal(String text) {
-    try {
-      return InetAddress.ofLiteral(text);
-    } catch (IllegalArgumentException e) {
-      return null;
-    }
-  }
-
-  private static @Nullable PortConfig portFor(MeshEndpoint endpoint, PortConfig published) {
-    for (var port : endpoint.getPortsList()) {
-      if (port.getTargetPort() == published.getTargetPort()
-          && Ports.protocol(port) == Ports.protocol(published)
-          && port.getPublishedPort() > 0
-          && port.getPublishedPort() <= PublishedPort.PORT_MAX) {
-        return port;
-      }
-    }
-    return null;
   }
 }

@@ -1,4 +1,4 @@
-package dev.skein.ingress.proxy;
+package dev.skein.ingress.socket;
 
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -10,20 +10,20 @@ import java.util.concurrent.atomic.AtomicInteger;
 /// "Dynamic queue length thresholds for shared-memory packet switches", 1998.)
 ///
 /// Thread-safe.
-final class DescriptorBudget {
+public final class DescriptorBudget {
   private static final long GREED = 8;
 
   private final int max;
   private final AtomicInteger used = new AtomicInteger();
 
   /// @param max descriptors of all ports together, 1 or more
-  DescriptorBudget(int max) {
+  public DescriptorBudget(int max) {
     this.max = max;
   }
 
   /// Takes `count` descriptors for a port that already has `own`. Returns false, and takes nothing,
   /// when they exceed the port's share.
-  boolean tryTake(int count, int own) {
+  public boolean tryTake(int count, int own) {
     int after = used.addAndGet(count);
     if ((long) own + count <= GREED * ((long) max - after)) {
       return true;
@@ -33,17 +33,17 @@ final class DescriptorBudget {
   }
 
   /// Takes descriptors that a port can't do without, even over the budget.
-  void take(int count) {
+  public void take(int count) {
     used.addAndGet(count);
   }
 
   /// Returns descriptors.
-  void giveBack(int count) {
+  public void giveBack(int count) {
     used.addAndGet(-count);
   }
 
   /// Descriptors in use.
-  int used() {
+  public int used() {
     return used.get();
   }
 }

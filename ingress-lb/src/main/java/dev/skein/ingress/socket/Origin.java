@@ -1,4 +1,4 @@
-package dev.skein.ingress.proxy;
+package dev.skein.ingress.socket;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
@@ -9,7 +9,7 @@ import java.net.Inet4Address;
 import java.net.InetSocketAddress;
 
 /// The two ends of a client's connection.
-record Origin(InetSocketAddress client, InetSocketAddress node) {
+public record Origin(InetSocketAddress client, InetSocketAddress node) {
   /// The signature of version 2, and the command PROXY.
   private static final String V2_START = "\r\n\r\n\0\r\nQUIT\n!";
 
@@ -18,7 +18,7 @@ record Origin(InetSocketAddress client, InetSocketAddress node) {
 
   /// Appends the header that tells a replica both ends, or nothing without a version. See "The
   /// PROXY protocol", sections 2.1 and 2.2 (Tarreau, haproxy.org).
-  ByteBuf writeHeader(ProxyProtocol version, ByteBuf into) {
+  public ByteBuf writeHeader(ProxyProtocol version, ByteBuf into) {
     var from = client.getAddress().getAddress();
     var to = node.getAddress().getAddress();
     boolean v4 = client.getAddress() instanceof Inet4Address;

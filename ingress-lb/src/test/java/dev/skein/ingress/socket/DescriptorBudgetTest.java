@@ -1,4 +1,4 @@
-package dev.skein.ingress.proxy;
+package dev.skein.ingress.socket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -37,6 +37,7 @@
     <!-- Runtime libraries. -->
     <acme4j.version>4.0.0</acme4j.version>
     <bouncycastle.version>1.83</bouncycastle.version>
+    <commons-codec.version>1.19.0</commons-codec.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <conscrypt.version>2.9.0</conscrypt.version>
     <dnsjava.version>3.6.5</dnsjava.version>
@@ -218,6 +219,11 @@
         <groupId>dnsjava</groupId>
         <artifactId>dnsjava</artifactId>
         <version>${dnsjava.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>${commons-codec.version}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.commons</groupId>

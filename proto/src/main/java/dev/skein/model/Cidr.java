@@ -41,6 +41,13 @@ public record Cidr(InetAddress network, int prefixLength) {
     }
   }
 
+  /// As [#parse], but a single address needs no length.
+  public static Cidr parseAddressOrRange(String text) {
+    return NumericAddress.parse(text)
+        .map(address -> new Cidr(address, address.getAddress().length * 8))
+        .orElseGet(() -> parse(text));
+  }
+
   /// Whether the range contains the address; false for the other IP family.
   public boolean contains(InetAddress address) {
     var bytes = address.getAddress();

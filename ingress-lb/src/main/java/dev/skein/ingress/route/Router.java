@@ -1,0 +1,217 @@
+package dev.skein.ingress.route;
+
+import static io.netty.handler.codec.http.HttpResponseStatus.BAD_REQUEST;
+import static io.netty.handler.codec.http.HttpResponseStatus.FORBIDDEN;
+import static io.netty.handler.codec.http.HttpResponseStatus.MISDIRECTED_REQUEST;
+import static io.netty.handler.codec.http.HttpResponseStatus.NOT_FOUND;
+import static io.netty.handler.codec.http.HttpResponseStatus.OK;
+import static io.netty.handler.codec.http.HttpResponseStatus.PERMANENT_REDIRECT;
+import static io.netty.handler.codec.http.HttpResponseStatus.REQUEST_ENTITY_TOO_LARGE;
+import static io.netty.handler.codec.http.HttpResponseStatus.TOO_MANY_REQUESTS;
+
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.RoutingUpdate;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpUtil;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Decides about each TLS hello and each request at the ports of the routes.
+///
+/// One thread at a time applies updates, while any number of event loops ask.
+///
+/// @param <T> the caller's own object for a route
+public final class Router<T> implements AutoCloseable {
+  private static final String CHALLENGES = "/.well-known/acme-challenge/";
+  private static final Pattern ABSOLUTE =
+      Pattern.compile("(?i)https?://([\\w.:\\[\\]-]++)(?:/|(?=\\?|$))(.*)");
+
+  private final Sites<T> sites = new Sites<>();
+  private final Certificates certificates = new Certificates();
+  private final Passwords passwords = new Passwords();
+  private final ClientRates rates = new ClientRates();
+  private volatile RoutingConfig config = RoutingConfig.getDefaultInstance();
+  private volatile Subnets proxies = new Subnets(List.of());
+
+  /// Applies a whole table or a change. Asks `targets` for each route of each service in it.
+  public void apply(MeshUpdate update, BiFunction<MeshService, Route, T> targets) {
+    sites.apply(update, targets);
+  }
+
+  public void apply(RoutingUpdate update) {
+    if (update.getComplete() || update.hasConfig()) {
+      config = update.getConfig();
+      proxies = new Subnets(config.getTrustedProxiesList());
+    }
+    certificates.apply(update);
+    passwords.apply(update);
+  }
+
+  public RoutingConfig config() {
+    return config;
+  }
+
+  /// Null if the connection must be closed. A client that names no host of ours sees no
+  /// certificate.
+  public @Nullable Hello<T> hello(
+      @Nullable String serverName, Client client, ByteBufAllocator allocator, long nanos) {
+    var name = serverName == null ? null : Authority.parse(serverName);
+    var site = name == null ? null : sites.find(name.host());
+    if (name == null || site == null) {
+      return null;
+    }
+    var rule = site.sample();
+    if (rule.tls == RouteTls.ROUTE_TLS_PASSTHROUGH) {
+      return rule.allows(client.peer) && isWithinRate(rule, client.peer, nanos)
+          ? new Hello.PassThrough<>(rule.target)
+          : null;
+    }
+    var handler =
+        rule.certificateName == null
+            ? null
+            : certificates.newHandler(rule.certificateName, allocator);
+    client.serverName = name.host();
+    client.certificateName = rule.certificateName;
+    return handler == null ? null : new Hello.Terminate<>(handler);
+  }
+
+  /// Decides about a request that has a valid framing and no hop-by-hop headers.
+  public Decision<T> decide(HttpRequest request, Client client, long nanos) {
+    var authority =
+        toOriginForm(request)
+            ? client.authority(request.headers().get(HttpHeaderNames.HOST))
+            : null;
+    if (authority == null) {
+      return refuse(BAD_REQUEST, request);
+    }
+    var path = path(request.uri());
+    if (path.startsWith(CHALLENGES)) {
+      var proof =
+          certificates.keyAuthorization(authority.host(), path.substring(CHALLENGES.length()));
+      if (proof != null) {
+        return new Decision.Answer<>(OK, Pages.text(OK, proof, request), null);
+      }
+    }
+    var site = sites.find(authority.host());
+    if (site != null && isMisdirected(site.sample(), authority, client)) {
+      return refuse(MISDIRECTED_REQUEST, request);
+    }
+    Rule<T> rule;
+    try {
+      rule = site == null ? null : site.match(path);
+    } catch (Site.AmbiguousPath e) {
+      return refuse(BAD_REQUEST, request);
+    }
+    if (rule == null) {
+      return refuse(NOT_FOUND, request);
+    }
+    var from = Forwarding.of(request.headers(), client, proxies);
+    return check(new Visit<>(rule, request, from, authority, path, nanos), request, client, nanos);
+  }
+
+  private Decision<T> check(Visit<T> visit, HttpRequest request, Client client, long nanos) {
+    var rule = visit.rule;
+    var address = visit.from.address();
+    boolean passesThrough = rule.tls == RouteTls.ROUTE_TLS_PASSTHROUGH;
+    boolean servesPlain = rule.tls == RouteTls.ROUTE_TLS_OFF || rule.route.getAllowHttp();
+    if (!visit.from.secure() && (passesThrough || !servesPlain)) {
+      return redirect(visit, request);
+    } else if (passesThrough) {
+      return visit.answer(MISDIRECTED_REQUEST);
+    } else if (!rule.allows(address)) {
+      return visit.answer(FORBIDDEN);
+    } else if (!isWithinRate(rule, address, nanos)) {
+      return visit.answer(TOO_MANY_REQUESTS);
+    }
+    long bodyMax = rule.route.getMaxBodyBytes();
+    if (bodyMax > 0 && HttpUtil.getContentLength(request, 0L) > bodyMax) {
+      return visit.answer(REQUEST_ENTITY_TOO_LARGE);
+    }
+    var file = rule.route.getBasicAuthSecret();
+    if (file.isEmpty()) {
+      return visit.forward(client);
+    }
+    var verdict =
+        passwords.check(file, request.headers().get(HttpHeaderNames.AUTHORIZATION), address, nanos);
+    Function<HttpResponseStatus, Decision<T>> then =
+        status -> status.equals(OK) ? visit.forward(client) : visit.answer(status);
+    return verdict.isDone()
+        ? then.apply(verdict.join())
+        : new Decision.Later<>(verdict.thenApplyAsync(then, client.loop));
+  }
+
+  private boolean isWithinRate(Rule<T> rule, InetAddress client, long nanos) {
+    long rate = Integer.toUnsignedLong(rule.route.getMaxRate());
+    return rate == 0 || rates.take(rule.address, client, 1, rate, rate, nanos);
+  }
+
+  /// A TLS connection serves the host of its hello, and the others with the same certificate.
+  private static boolean isMisdirected(Rule<?> rule, Authority authority, Client client) {
+    return client.serverName != null
+        && (rule.certificateName == null
+            || !(authority.host().equals(client.serverName)
+                || rule.certificateName.equals(client.certificateName)));
+  }
+
+  private Decision<T> redirect(Visit<T> visit, HttpRequest request) {
+    int port = Routes.httpsPort(config);
+    boolean usualPort =
+        port == Routes.HTTPS_PORT
+            || (visit.authority.port().isEmpty() && visit.from.isBehindProxy(request.headers()));
+    var origin = "https://" + visit.authority.host() + (usualPort ? "" : ":" + port);
+    var answer = visit.answer(PERMANENT_REDIRECT);
+    answer
+        .response()
+        .headers()
+        .set("Location", visit.path.isEmpty() ? origin : origin + request.uri());
+    return answer;
+  }
+
+  /// Moves the host of an absolute target to `Host` (RFC 9112, 3.2.2). False for an invalid target.
+  private static boolean toOriginForm(HttpRequest request) {
+    var target = request.uri();
+    if (target.indexOf('#') >= 0) {
+      return false;
+    } else if (target.startsWith("/")) {
+      return true;
+    } else if (target.equals("*")) {
+      return request.method().equals(HttpMethod.OPTIONS);
+    }
+    var parts = ABSOLUTE.matcher(target);
+    if (!parts.matches()) {
+      return false;
+    }
+    request.headers().set(HttpHeaderNames.HOST, parts.group(1));
+    request.setUri("/" + parts.group(2));
+    return true;
+  }
+
+  /// Empty for `OPTIONS *`.
+  private static String path(String target) {
+    int query = target.indexOf('?');
+    return target.equals("*") ? "" : target.substring(0, query < 0 ? target.length() : query);
+  }
+
+  private Decision<T> refuse(HttpResponseStatus status, HttpRequest request) {
+    return new Decision.Answer<>(status, Pages.error(status, request), null);
+  }
+
+  @Override
+  public void close() {
+    passwords.close();
+    certificates.close();
+  }
+}

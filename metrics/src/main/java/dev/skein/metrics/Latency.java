@@ -4,6 +4,7 @@ import com.google.protobuf.Timestamp;
 import dev.skein.model.Times;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.DoubleAdder;
@@ -32,6 +33,18 @@ public final class Latency {
 
   private final AtomicLongArray counts = new AtomicLongArray(BOUNDS_SECONDS.length);
   private final DoubleAdder sumSeconds = new DoubleAdder();
+
+  /// The durations that another process has counted.
+  ///
+  /// @param counts as [#counts]
+  public static Latency of(List<Long> counts, long sumNanos) {
+    var latency = new Latency();
+    for (var i = 0; i < counts.size(); i++) {
+      latency.counts.addAndGet(Math.min(i, BOUNDS_SECONDS.length - 1), counts.get(i));
+    }
+    latency.sumSeconds.add(sumNanos / 1e9);
+    return latency;
+  }
 
   /// Counts one duration. A negative one counts as 0: a clock may have been set back.
   public void addNanos(long nanos) {

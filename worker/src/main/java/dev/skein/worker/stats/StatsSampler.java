@@ -4,14 +4,13 @@ import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.ingress.MeshStats;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
-import dev.skein.proto.v1.ServiceTraffic;
+import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -29,8 +28,8 @@ public final class StatsSampler {
 
   private final LongSupplier nanoTime;
   private final Supplier<MachineCounters> counters;
+  private final TrafficSampler traffic = new TrafficSampler();
   private Map<String, TaskUsage> tasks = new HashMap<>();
-  private Map<String, Traffic> services = new HashMap<>();
   private MachineCounters machine;
   private long takenAt;
   private long costNanos;
@@ -63,7 +62,8 @@ public final class StatsSampler {
   }
 
   /// Takes a sample. Leaves out tasks that were not in the last one.
-  public NodeStats sample(Map<String, WorkerTask> known, Meter meter, MeshStats mesh) {
+  public NodeStats sample(
+      Map<String, WorkerTask> known, Meter meter, MeshStats mesh, ProxyStats http) {
     var now = nanoTime.getAsLong();
     var seconds = Math.max(1, now - takenAt) / NANOS_PER_SECOND;
     var stats = NodeStats.newBuilder().setNode(machine(seconds));
@@ -79,7 +79,7 @@ public final class StatsSampler {
       }
     }
     tasks = seen;
-    addTraffic(stats, mesh, seconds);
+    stats.addAllServices(traffic.sample(mesh, http, seconds));
     takenAt = now;
     costNanos = nanoTime.getAsLong() - now;
     return stats.build();
@@ -121,42 +121,6 @@ public final class StatsSampler {
         .setWrittenBytesPerSecond(rate(before.writtenBytes(), after.writtenBytes(), seconds))
         .setProcesses(after.processes())
         .build();
-  }
-
-  /// The sums of all port counters of one service.
-  private record Traffic(long open, long held, long total, long received, long sent) {
-    Traffic plus(MeshStats.Port port) {
-      return new Traffic(
-          open + port.open(),
-          held + port.held(),
-          total + port.total(),
-          received + port.bytesFromClients(),
-          sent + port.bytesToClients());
-    }
-  }
-
-  private void addTraffic(NodeStats.Builder stats, MeshStats mesh, double seconds) {
-    var now = new TreeMap<String, Traffic>();
-    for (var port : mesh.ports()) {
-      now.merge(
-          port.serviceId(),
-          new Traffic(0, 0, 0, 0, 0).plus(port),
-          (sum, ignored) -> sum.plus(port));
-    }
-    now.forEach(
-        (id, traffic) -> {
-          // A new port counts from 0.
-          var before = services.getOrDefault(id, new Traffic(0, 0, 0, 0, 0));
-          stats.addServices(
-              ServiceTraffic.newBuilder()
-                  .setServiceId(id)
-                  .setOpen(traffic.open())
-                  .setWaiting(traffic.held())
-                  .setConnectionsPerSecond(Math.max(0, traffic.total() - before.total()) / seconds)
-                  .setReceivedBytesPerSecond(rate(before.received(), traffic.received(), seconds))
-                  .setSentBytesPerSecond(rate(before.sent(), traffic.sent(), seconds)));
-        });
-    services = now;
   }
 
   /// A sum may decrease, because the counters of ended processes are gone.

@@ -11,6 +11,7 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
@@ -32,6 +33,7 @@ final class StatsSamplerTest {
   private final Map<String, WorkerTask> tasks = new HashMap<>();
   private final Map<String, TaskUsage> used = new HashMap<>();
   private final List<MeshStats.Port> ports = new ArrayList<>();
+  private final ProxyStats.Builder http = ProxyStats.newBuilder();
   private MachineCounters machine = new MachineCounters(0, 0, 0, 0, 0, 0);
   private long now;
   private long readingTakesNanos;
@@ -39,7 +41,7 @@ final class StatsSamplerTest {
 
   private NodeStats sampleAfter(long seconds) {
     now += seconds * SECOND;
-    return sampler.sample(tasks, this::usage, new MeshStats(ports));
+    return sampler.sample(tasks, this::usage, new MeshStats(ports), http.build());
   }
 
   private TaskUsage usage(String taskId) throws IOException {
@@ -196,5 +198,42 @@ final class StatsSamplerTest {
     readingTakesNanos = 0;
     sampleAfter(20);
     assertThat(sampler.pauseNanos()).isEqualTo(StatsSampler.PERIOD_NANOS);
+  }
+
+  @Test
+  void aRouteCountsRequestsAndNotItsIdleConnections() {
+    http.setOpenConnections(50);
+    var route = http.addCountersBuilder().setServiceId("web").setHost("shop.test");
+    route.setRequests(40).setActive(3).setHeld(1).setBytesFromClients(20).setBytesToClients(60);
+    assertThat(sampleAfter(2).getServicesList())
+        .containsExactly(
+            ServiceTraffic.newBuilder()
+                .setServiceId("web")
+                .setOpen(3)
+                .setWaiting(1)
+                .setRequestsPerSecond(20)
+                .setReceivedBytesPerSecond(10)
+                .setSentBytesPerSecond(30)
+                .build());
+
+    route.setActive(0).setHeld(0);
+    assertThat(sampleAfter(2).getServicesList())
+        .containsExactly(ServiceTraffic.newBuilder().setServiceId("web").build());
+  }
+
+  @Test
+  void anHttpPortKeepsItsConnectionsForOlderLeadersAndPassedTlsHasOnlyConnections() {
+    ports.add(port("web", 80, 3, 0, 10));
+    var port = http.addCountersBuilder().setServiceId("web").setPort(80);
+    port.setOpenConnections(3).setConnections(10).setActive(2).setRequests(500);
+    var passed = http.addCountersBuilder().setServiceId("web").setHost("db.test");
+    passed.setOpenConnections(4).setConnections(6);
+
+    var web = sampleAfter(2).getServices(0);
+
+    assertThat(web.getOpen()).isEqualTo(7);
+    assertThat(web.getConnectionsPerSecond()).isEqualTo(8);
+    assertThat(web.getHttpConnectionsPerSecond()).isEqualTo(5);
+    assertThat(web.getRequestsPerSecond()).isEqualTo(250);
   }
 }

@@ -11,6 +11,8 @@ import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
@@ -18,6 +20,8 @@ import dev.skein.worker.agent.AgentListener;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQuestions;
 import dev.skein.worker.agent.mesh.MeshDriver;
+import dev.skein.worker.agent.routing.NodeRouting;
+import dev.skein.worker.agent.routing.SealedStore;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -29,6 +33,7 @@ import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.runtime.container.PackedImages;
+import dev.skein.worker.stats.RouteMetrics;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.TransferConfig;
@@ -73,6 +78,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Runtimes runtimes;
   private final IngressMesh mesh;
   private final MeshDriver driver;
+  private final NodeRouting routing;
   private final NodeNetworks networks;
   private final LocalServer local;
   private final NodeDescriber describer;
@@ -96,6 +102,7 @@ public final class WorkerNode implements AutoCloseable {
   public WorkerNode(
       WorkerConfig config,
       TransferConfig transfer,
+      SealedStore routingStore,
       ManagerConnector connector,
       AgentListener listener)
       throws IOException {
@@ -122,6 +129,7 @@ public final class WorkerNode implements AutoCloseable {
                 config.address(), config.everyAddress(), config.random(), driver::isPublished),
             config.nanoTime());
     mesh = NodeMesh.open(config, networks, blocking);
+    routing = new NodeRouting(mesh::route, routingStore);
     describer =
         new NodeDescriber(
             config.version(),
@@ -195,6 +203,7 @@ public final class WorkerNode implements AutoCloseable {
       var address = config.address().getHostAddress();
       networks.serveNames();
       engine.load();
+      routing.restore();
       var made =
           new Agent(
               new AgentConfig(
@@ -208,14 +217,15 @@ public final class WorkerNode implements AutoCloseable {
               connector,
               runtimes.byName(),
               networks,
-              driver,
+              driver.andThen(routing::tableChanged),
               FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);
       networks.start();
       agent.complete(made);
       engine.attach(made);
-      made.onHoldings(transfers::sessionBegan, transfers.holdings()::check);
+      made.hooks().onMessage(this::received);
+      made.hooks().confirmRoutingAfter(() -> driver.settled().thenCompose(_ -> routing.served()));
       made.start();
     } catch (IOException e) {
       agent.completeExceptionally(e);
@@ -224,6 +234,16 @@ public final class WorkerNode implements AutoCloseable {
     } catch (RuntimeException e) {
       agent.completeExceptionally(e);
       throw e;
+    }
+  }
+
+  private void received(DispatcherMessage message) {
+    routing.received(message);
+    if (message.hasAccepted()) {
+      transfers.sessionBegan();
+    }
+    if (message.hasHoldingsChanged()) {
+      transfers.holdings().check();
     }
   }
 
@@ -271,7 +291,7 @@ public final class WorkerNode implements AutoCloseable {
     while (!closed) {
       LockSupport.parkNanos(sampler.pauseNanos());
       if (!closed) {
-        var sample = sampler.sample(tasks(), this::usage, mesh.stats());
+        var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
         tell(present -> present.measured(sample));
       }
     }
@@ -378,7 +398,9 @@ public final class WorkerNode implements AutoCloseable {
     tell(present -> present.metrics().report(metrics));
     transfers.report(metrics);
     tasks().values().forEach(task -> UsageMetrics.task(metrics, task, this::usage));
-    UsageMetrics.mesh(metrics, mesh, Objects.requireNonNullElse(driver.applied(), List.of()));
+    List<MeshService> table = Objects.requireNonNullElse(driver.applied(), List.of());
+    UsageMetrics.mesh(metrics, mesh, table);
+    RouteMetrics.report(metrics, mesh.httpStats(), table);
   }
 
   private @Nullable Agent present() {
@@ -432,6 +454,7 @@ public final class WorkerNode implements AutoCloseable {
     if (present != null) {
       present.close();
     }
+    routing.close();
     if (leaving) {
       mesh.leave();
     } else {

@@ -8,6 +8,7 @@ import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.UnlockKey;
 import dev.skein.state.seal.WrappingKey;
+import dev.skein.worker.agent.routing.SealedStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -37,6 +38,7 @@ public final class IdentityStore {
   private final BooleanSupplier guardsState;
   private final SecureRandom random = new SecureRandom();
 
+  private final SealedRouting routing;
   // Null while the file is plain or still locked.
   private @Nullable Opened opened;
 
@@ -51,10 +53,22 @@ public final class IdentityStore {
     this.file = file;
     this.wrappingFile = file.resolveSibling(WRAPPING_KEY);
     this.guardsState = guardsState;
+    this.routing = new SealedRouting(file.resolveSibling("routing"), this, random);
+  }
+
+  /// The place for the node's copy of the routes' keys. It opens only with the saved identity.
+  public SealedStore routing() {
+    return routing;
   }
 
   /// Replaces the identity durably, sealed if it has an unlock key. Only the owner can read it.
   public synchronized void save(Identity identity) throws IOException {
+    routing.wrapFor(identity);
+    replace(identity);
+    routing.keepOnly(identity);
+  }
+
+  private void replace(Identity identity) throws IOException {
     var text =
         Pem.encode(Pem.PRIVATE_KEY, identity.key().getEncoded())
             + Pem.encode(identity.certificate())
@@ -128,8 +142,9 @@ public final class IdentityStore {
     return opened != null ? opened.wrapping : WrappingKey.localFile(wrappingFile, random);
   }
 
-  /// Deletes the identity and the wrapping key.
+  /// Deletes the identity, the wrapping key and the copy of the routes' keys.
   public synchronized void delete() throws IOException {
+    routing.delete();
     Files.deleteIfExists(file);
     Files.deleteIfExists(wrappingFile);
     opened = null;

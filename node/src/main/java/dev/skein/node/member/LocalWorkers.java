@@ -81,7 +81,8 @@ public final class LocalWorkers {
             tls,
             SystemClock.WALL,
             SystemClock.NANOS);
-    var worker = new WorkerNode(config, transfer, managers, listener);
+    var worker =
+        new WorkerNode(config, transfer, files.identityStore().routing(), managers, listener);
     names.close();
     return worker;
   }

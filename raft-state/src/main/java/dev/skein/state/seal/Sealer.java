@@ -28,7 +28,9 @@ public final class Sealer {
     /// A locked manager's own keys.
     LOCKED_KEYS(4),
     /// A backup stream.
-    BACKUP(5);
+    BACKUP(5),
+    /// A node's copy of the routes' keys.
+    ROUTING(6);
 
     final byte code;
 

@@ -312,6 +312,11 @@ final class SimulatedWorker {
         case AgentEffect.EndSession ignored -> giveUpSession();
         case AgentEffect.Run(var task, var what) -> run(task, what);
         case AgentEffect.ApplyMesh(var services) -> applyMesh(services);
+        case AgentEffect.ConfirmRouting(var answer) -> {
+          if (session != null) {
+            session.up(answer);
+          }
+        }
         case AgentEffect.SaveTask(var task) -> disk.put(task.id(), task);
         case AgentEffect.ForgetTask(var task) -> disk.remove(task);
         case AgentEffect.TaskMoved ignored -> {}

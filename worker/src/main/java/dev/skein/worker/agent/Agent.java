@@ -4,10 +4,8 @@ import dev.skein.model.TaskStates;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.worker.agent.effect.Prober;
@@ -38,7 +36,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +66,7 @@ public final class Agent implements AutoCloseable {
   // The core's tasks, for other threads.
   private final Map<String, WorkerTask> tasks = new ConcurrentHashMap<>();
   private final AgentMetrics metrics = new AgentMetrics();
+  private final AgentHooks hooks = new AgentHooks();
   private final TaskRunner runner;
   private final TaskFiles files;
   private final LogPublisher logs;
@@ -80,11 +78,6 @@ public final class Agent implements AutoCloseable {
   private final CompletableFuture<Void> idle = new CompletableFuture<>();
   private NodeDescription description;
   private boolean stopping;
-  private Consumer<Node> nodeListeners;
-  private BiConsumer<String, Channel> invitations = (_, _) -> {};
-  private BiConsumer<String, HealthState> healthListener = (_, _) -> {};
-  private Runnable sessionBegan = () -> {};
-  private Runnable holdingsChanged = () -> {};
   private volatile boolean closed;
   private volatile long turnedAtNanos;
 
@@ -109,7 +102,7 @@ public final class Agent implements AutoCloseable {
     this.network = network;
     this.mesh = mesh;
     this.listener = listener;
-    nodeListeners = listener::nodeChanged;
+    hooks.onNode(listener::nodeChanged);
     this.description = description;
     files = new TaskFiles(new MemoryDirectories(config.nodeId()));
     runner =
@@ -156,28 +149,9 @@ public final class Agent implements AutoCloseable {
         });
   }
 
-  /// Sets the handler for the leader's requests to run a command. It must not block. Call this
-  /// before [#start].
-  public void onExec(BiConsumer<String, Channel> handler) {
-    invitations = handler;
-  }
-
-  /// Adds a listener for this node's own object. It must not block. Call this before [#start].
-  public void onNode(Consumer<Node> another) {
-    nodeListeners = nodeListeners.andThen(another);
-  }
-
-  /// Sets the listeners for the start of each session, and for changes of the images that this node
-  /// is to hold. They must not block. Call this before [#start].
-  public void onHoldings(Runnable began, Runnable changed) {
-    sessionBegan = began;
-    holdingsChanged = changed;
-  }
-
-  /// Sets the listener for changes of a task's health. It must not block. Call this before
-  /// [#start].
-  public void onHealth(BiConsumer<String, HealthState> handler) {
-    healthListener = handler;
+  /// Set the hooks before [#start].
+  public AgentHooks hooks() {
+    return hooks;
   }
 
   /// One of the node's current tasks.
@@ -386,6 +360,8 @@ public final class Agent implements AutoCloseable {
           mesh.accept(services);
           journal.saveMesh(services);
         }
+        case AgentEffect.ConfirmRouting(var answer) ->
+            link.session().ifPresent(open -> open.sendAfter(hooks.routingServed.get(), answer));
         case AgentEffect.SaveTask(var task) -> journal.saveTask(task);
         case AgentEffect.ForgetTask(var id) -> journal.forgetTask(id);
         case AgentEffect.TaskMoved(var id, var task) -> {
@@ -401,12 +377,12 @@ public final class Agent implements AutoCloseable {
           listener.managersChanged(managers);
         }
         case AgentEffect.UpgradeOrdered(var order) -> listener.upgradeOrdered(order);
-        case AgentEffect.NodeChanged(var node) -> nodeListeners.accept(node);
+        case AgentEffect.NodeChanged(var node) -> hooks.node.accept(node);
         case AgentEffect.Subscribe(var subscription) ->
             leader().ifPresent(leader -> logs.subscribe(subscription, config.nodeId(), leader));
         case AgentEffect.Unsubscribe(var id) -> logs.unsubscribe(id);
         case AgentEffect.ServeExec(var invitation) ->
-            leader().ifPresent(leader -> invitations.accept(invitation, leader));
+            leader().ifPresent(leader -> hooks.exec.accept(invitation, leader));
       }
     }
   }
@@ -424,7 +400,7 @@ public final class Agent implements AutoCloseable {
     metrics.moved(before, task, config.nanoTime().getAsLong());
     var health = task.status().getHealth().getStatus();
     if (before != null && before.status().getHealth().getStatus() != health) {
-      healthListener.accept(task.id(), health);
+      hooks.health.accept(task.id(), health);
     }
     runner.stopUnwantedFetch(task.id());
     if (TaskStates.isTerminal(task.state())) {
@@ -443,12 +419,7 @@ public final class Agent implements AutoCloseable {
         var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
         network.update(message.getNetworks(), () -> session.send(answer));
       }
-      if (message.hasAccepted()) {
-        sessionBegan.run();
-      }
-      if (message.hasHoldingsChanged()) {
-        holdingsChanged.run();
-      }
+      hooks.message.accept(message);
       if (message.hasReportRequest()) {
         listener.reportWanted(message.getReportRequest(), session.channel());
       }

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.MeshWaiting;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RoutingApplied;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatusReport;
@@ -62,6 +63,9 @@ public final class AgentCore {
   private @Nullable Instant drainedAt;
   private boolean takesLeaving;
   private boolean meshChanged;
+  private boolean sessionHasMesh;
+  // The index of the session's latest routing update; 0 once it is confirmed.
+  private long unconfirmedRouting;
   private String sessionId = "";
   private long appliedSequence;
   // Waits for a session, whose hello may be on its way with an older description.
@@ -161,6 +165,8 @@ public final class AgentCore {
       case AgentEvent.FromManager(var message) -> fromManager(message, now);
       case AgentEvent.Disconnected() -> {
         accepted = false;
+        sessionHasMesh = false;
+        unconfirmedRouting = 0;
         reports.disconnected();
       }
       case AgentEvent.Refused() -> refused = true;
@@ -220,6 +226,9 @@ public final class AgentCore {
       case ACCEPTED -> accept(message.getAccepted());
       case ASSIGNMENTS -> assign(message.getAssignments(), now);
       case MESH -> updateMesh(message.getMesh());
+      // The agent's owner takes the keys, apart from what the core saves.
+      case ROUTING ->
+          unconfirmedRouting = Math.max(unconfirmedRouting, message.getRouting().getIndex());
       case STATUS_ACK -> reports.acknowledged(message.getStatusAck().getSequence());
       case MANAGERS -> effects.add(new AgentEffect.ManagersChanged(message.getManagers()));
       case DRAINED ->
@@ -342,6 +351,7 @@ public final class AgentCore {
       return;
     }
     meshChanged = true;
+    sessionHasMesh = true;
     if (update.getComplete() && !mesh.letGo().isEmpty()) {
       sendLetGo(mesh.letGo());
     }
@@ -431,6 +441,13 @@ public final class AgentCore {
                     var task = tasks.get(endpoint.getTaskId());
                     return task != null && isDead(task);
                   })));
+    }
+    if (sessionHasMesh && unconfirmedRouting != 0) {
+      var applied = RoutingApplied.newBuilder().setIndex(unconfirmedRouting);
+      effects.add(
+          new AgentEffect.ConfirmRouting(
+              AgentMessage.newBuilder().setRoutingApplied(applied).build()));
+      unconfirmedRouting = 0;
     }
     if (accepted && unsent != null) {
       send(AgentMessage.newBuilder().setDescription(unsent).build());

@@ -30,6 +30,9 @@ public sealed interface AgentEffect {
   /// Apply this table to the routing mesh.
   record ApplyMesh(List<MeshService> services) implements AgentEffect {}
 
+  /// Send on the open session once the proxy serves the routing updates and tables so far.
+  record ConfirmRouting(AgentMessage answer) implements AgentEffect {}
+
   /// Save the task in the journal.
   record SaveTask(WorkerTask task) implements AgentEffect {}
 

@@ -1,6 +1,6 @@
 package dev.skein.worker.agent;
 
-import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.SetAside;
 import dev.skein.proto.v1.AssignedTask;
@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,15 +27,19 @@ import org.slf4j.LoggerFactory;
 ///
 /// One virtual thread writes. Only the latest unwritten version of a file is kept, so the number of
 /// tasks bounds memory. The managers' addresses survive a power failure, because the node can't
-/// find its cluster without them. The rest only has to survive the daemon: no task runs after a
-/// power failure. A damaged file is set aside with a warning.
+/// find its cluster without them. So does a table with routes, which lead to other nodes' tasks.
+/// The rest only has to survive the daemon: no task runs after a power failure. A damaged file is
+/// set aside with a warning.
 public final class FileJournal implements Journal {
 
   private static final Logger LOG = LoggerFactory.getLogger(FileJournal.class);
   private static final String TASK_SUFFIX = ".task";
   private static final String MESH = "mesh";
   private static final String MANAGERS = "managers";
-  private static final Set<String> DURABLE = Set.of(MANAGERS);
+
+  /// The pause after a write of the table, for each of its bytes: however often it changes, at most
+  /// 10 MB a second reach the disk.
+  private static final long PAUSE_NANOS_PER_BYTE = 100;
 
   private final Path directory;
   private final Thread writer;
@@ -43,7 +47,7 @@ public final class FileJournal implements Journal {
   private final LinkedHashMap<String, Content> pending = new LinkedHashMap<>();
   private boolean closing;
 
-  private record Content(@Nullable ByteString bytes) {}
+  private record Content(@Nullable Message message, boolean durable) {}
 
   private FileJournal(Path directory) {
     this.directory = directory;
@@ -112,29 +116,23 @@ public final class FileJournal implements Journal {
 
   @Override
   public void saveTask(WorkerTask task) {
-    put(task.id() + TASK_SUFFIX, new Content(content(task).toByteString()));
+    put(task.id() + TASK_SUFFIX, new Content(content(task), false));
   }
 
   @Override
   public void forgetTask(String taskId) {
-    put(taskId + TASK_SUFFIX, new Content(null));
+    put(taskId + TASK_SUFFIX, new Content(null, false));
   }
 
   @Override
   public void saveMesh(List<MeshService> services) {
-    put(
-        MESH,
-        new Content(
-            MeshUpdate.newBuilder()
-                .setComplete(true)
-                .addAllServices(services)
-                .build()
-                .toByteString()));
+    var table = MeshUpdate.newBuilder().setComplete(true).addAllServices(services).build();
+    put(MESH, new Content(table, services.stream().anyMatch(each -> each.getRoutesCount() > 0)));
   }
 
   @Override
   public void saveManagers(ManagerList managers) {
-    put(MANAGERS, new Content(managers.toByteString()));
+    put(MANAGERS, new Content(managers, true));
   }
 
   private synchronized void put(String name, Content content) {
@@ -165,17 +163,20 @@ public final class FileJournal implements Journal {
         LOG.warn("{} can't be made: {}", directory, e.toString());
       }
       batch.forEach(this::write);
+      if (batch.get(MESH) instanceof Content(Message table, var _)) {
+        LockSupport.parkNanos(table.getSerializedSize() * PAUSE_NANOS_PER_BYTE);
+      }
     }
   }
 
   private void write(String name, Content content) {
     var file = directory.resolve(name);
     try {
-      var bytes = content.bytes;
-      if (bytes == null) {
+      var message = content.message;
+      if (message == null) {
         Files.deleteIfExists(file);
       } else {
-        CheckedFile.write(file, bytes.toByteArray(), DURABLE.contains(name));
+        CheckedFile.write(file, message.toByteArray(), content.durable);
       }
     } catch (IOException e) {
       // Tasks go on: a full disk must not stop them.

@@ -62,9 +62,9 @@ public final class NodeEngine {
   /// Begins to serve.
   public void attach(Agent agent) {
     tasks = agent::task;
-    agent.onExec(execs::accept);
-    agent.onNode(networks::nodeChanged);
-    agent.onHealth(containers::healthChanged);
+    agent.hooks().onExec(execs::accept);
+    agent.hooks().onNode(networks::nodeChanged);
+    agent.hooks().onHealth(containers::healthChanged);
     containers.adopt();
   }
 

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatusAck;
@@ -444,5 +445,40 @@ final class AgentCoreTest {
         .extracting(each -> each.spec())
         .containsExactly(running.getSpec());
     assertThat(effects).noneMatch(AgentEffect.Run.class::isInstance);
+  }
+
+  @Test
+  void routingIsConfirmedOnceAndOnlyAfterTheSessionsTable() {
+    var table = DispatcherMessage.newBuilder().setMesh(MeshUpdate.newBuilder().setComplete(true));
+    accepted("s1");
+    routing(7);
+    assertThat(confirmed()).isEmpty();
+
+    manager(table);
+    assertThat(effects.getLast()).isInstanceOf(AgentEffect.ConfirmRouting.class);
+    routing(0);
+    manager(table);
+    routing(9);
+    assertThat(confirmed()).containsExactly(7L, 9L);
+
+    on(new AgentEvent.Disconnected());
+    accepted("s2");
+    routing(11);
+    on(new AgentEvent.Disconnected());
+    // An older leader sends no routing, and would end the session over an answer.
+    accepted("s3");
+    manager(table);
+    assertThat(confirmed()).containsExactly(7L, 9L);
+  }
+
+  private void routing(long index) {
+    manager(DispatcherMessage.newBuilder().setRouting(RoutingUpdate.newBuilder().setIndex(index)));
+  }
+
+  private List<Long> confirmed() {
+    return effects.stream()
+        .filter(AgentEffect.ConfirmRouting.class::isInstance)
+        .map(each -> ((AgentEffect.ConfirmRouting) each).answer().getRoutingApplied().getIndex())
+        .toList();
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.Route;
 import dev.skein.worker.agent.task.TaskMachine;
 import dev.skein.worker.agent.task.TaskMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -135,5 +136,18 @@ final class FileJournalTest {
     Files.writeString(directory.resolve("managers.new"), "half");
 
     assertThat(read().managers()).isEqualTo(MANAGERS);
+  }
+
+  @Test
+  void theLastOfManyTablesIsRememberedWithItsRoutes() throws Exception {
+    var service = MeshService.newBuilder().setServiceId("s1");
+    try (var journal = FileJournal.open(directory)) {
+      for (var i = 0; i < 5_000; i++) {
+        service.addRoutes(Route.newBuilder().setHost("shop" + i + ".test").setTargetPort(80));
+        journal.saveMesh(List.of(service.build()));
+      }
+    }
+
+    assertThat(read().mesh()).containsExactly(service.build());
   }
 }

@@ -6,7 +6,9 @@ import dev.skein.proto.v1.MeshService;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -26,12 +28,16 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   private final Function<EndpointTable, MeshStatus> apply;
   private final Executor blocking;
   private final Consumer<String> letGo;
-  private final AtomicReference<@Nullable List<MeshService>> latest = new AtomicReference<>();
+  private final AtomicReference<@Nullable Pending> latest = new AtomicReference<>();
   private final AtomicBoolean applying = new AtomicBoolean();
   private volatile Set<Integer> published = Set.of();
   private volatile @Nullable List<MeshService> applied;
+  private volatile CompletableFuture<Void> settled = CompletableFuture.completedFuture(null);
   private Map<?, String> failed = Map.of();
   private Map<MeshService, EndpointTables> converted = Map.of();
+
+  /// @param done is shared with the tables that this one has replaced
+  private record Pending(List<MeshService> table, CompletableFuture<Void> done) {}
 
   /// @param apply applies a table to the mesh
   /// @param letGo gets the draining endpoints to which this mesh can't have a connection
@@ -52,6 +58,11 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
     return applied;
   }
 
+  /// Completes when the mesh has the last table that was accepted, or a later one.
+  public CompletableFuture<Void> settled() {
+    return settled;
+  }
+
   @Override
   public void accept(List<MeshService> services) {
     published =
@@ -59,7 +70,11 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
             .flatMap(service -> service.getPortsList().stream())
             .map(port -> port.getPublishedPort())
             .collect(Collectors.toUnmodifiableSet());
-    latest.set(services);
+    var pending =
+        latest.updateAndGet(
+            skipped ->
+                new Pending(services, skipped == null ? new CompletableFuture<>() : skipped.done));
+    settled = Objects.requireNonNull(pending).done;
     schedule();
   }
 
@@ -71,9 +86,10 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
 
   private void applyAll() {
     for (var next = latest.getAndSet(null); next != null; next = latest.getAndSet(null)) {
-      var tables = convert(next);
+      var tables = convert(next.table);
       warn(apply.apply(tables.table()));
-      applied = next;
+      applied = next.table;
+      next.done.complete(null);
       tables.unreachable().forEach(letGo);
     }
     applying.set(false);

@@ -8,6 +8,7 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -67,6 +68,11 @@ public final class ManagerSession {
     if (!over && out != null) {
       out.onNext(message);
     }
+  }
+
+  /// Sends a message once `done` has succeeded.
+  public void sendAfter(CompletableFuture<Void> done, AgentMessage message) {
+    var _ = done.thenRun(() -> send(message));
   }
 
   /// Requests another message after one was handled.

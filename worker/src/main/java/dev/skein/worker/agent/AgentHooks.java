@@ -1,0 +1,45 @@
+package dev.skein.worker.agent;
+
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.Node;
+import io.grpc.Channel;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/// Where a worker's other parts hear from the agent. The agent's thread calls the hooks, so they
+/// must not block.
+public final class AgentHooks {
+  BiConsumer<String, Channel> exec = (_, _) -> {};
+  Consumer<Node> node = _ -> {};
+  BiConsumer<String, HealthState> health = (_, _) -> {};
+  Consumer<DispatcherMessage> message = _ -> {};
+  Supplier<CompletableFuture<Void>> routingServed = () -> CompletableFuture.completedFuture(null);
+
+  /// Sets the handler for the leader's requests to run a command.
+  public void onExec(BiConsumer<String, Channel> handler) {
+    exec = handler;
+  }
+
+  /// Adds a listener for this node's own object.
+  public void onNode(Consumer<Node> another) {
+    node = node.andThen(another);
+  }
+
+  /// Sets the listener for changes of a task's health.
+  public void onHealth(BiConsumer<String, HealthState> handler) {
+    health = handler;
+  }
+
+  /// Sets the listener for each of the leader's messages.
+  public void onMessage(Consumer<DispatcherMessage> handler) {
+    message = handler;
+  }
+
+  /// Sets the wait until the proxy serves the routing updates and the tables so far.
+  public void confirmRoutingAfter(Supplier<CompletableFuture<Void>> served) {
+    routingServed = served;
+  }
+}

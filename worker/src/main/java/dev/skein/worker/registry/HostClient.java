@@ -1,6 +1,7 @@
 package dev.skein.worker.registry;
 
 import dev.skein.model.ImageName;
+import dev.skein.model.Proxies;
 import dev.skein.model.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;

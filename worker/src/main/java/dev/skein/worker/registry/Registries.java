@@ -5,6 +5,7 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import dev.skein.model.ImageName;
+import dev.skein.model.Proxies;
 import dev.skein.model.RegistryAuths;
 import dev.skein.model.TextFile;
 import dev.skein.proto.v1.RegistryAuth;

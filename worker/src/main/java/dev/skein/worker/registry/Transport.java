@@ -1,5 +1,6 @@
 package dev.skein.worker.registry;
 
+import dev.skein.model.Proxies;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -117,7 +118,12 @@ final class Transport implements AutoCloseable {
     @Override
     protected @Nullable HttpHost determineProxy(HttpHost target, HttpContext context)
         throws HttpException {
-      return proxies.to(target);
+      try {
+        var proxy = proxies.to(target.getSchemeName(), target.getHostName(), target.getPort());
+        return proxy == null ? null : new HttpHost(proxy.getHostString(), proxy.getPort());
+      } catch (IOException e) {
+        throw new HttpException(e.getMessage(), e);
+      }
     }
   }
 

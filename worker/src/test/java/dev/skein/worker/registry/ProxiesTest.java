@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.model.ImageName;
+import dev.skein.model.Proxies;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.apache.hc.core5.http.HttpHost;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -78,7 +78,8 @@ class ProxiesTest {
                 "HTTPS_PROXY", "http://secure:3128",
                 "http_proxy", "plain",
                 "NO_PROXY", "corp.test, *.inner.test,10.0.0.0/8,ported.test:5000"));
-    var found = proxies.to(HttpHost.create(URI.create(address)));
-    assertThat(found == null ? "" : found.toHostString()).isEqualTo(proxy);
+    var uri = URI.create(address);
+    var found = proxies.to(uri.getScheme(), uri.getHost(), uri.getPort());
+    assertThat(found == null ? "" : found.getHostString() + ":" + found.getPort()).isEqualTo(proxy);
   }
 }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.model.ImageName;
+import dev.skein.model.Proxies;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;

@@ -1,38 +1,41 @@
-package dev.skein.worker.registry;
+package dev.skein.model;
 
-import dev.skein.model.Cidr;
+import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.util.Locale;
 import java.util.Map;
-import org.apache.hc.client5.http.impl.DefaultSchemePortResolver;
-import org.apache.hc.core5.http.HttpException;
-import org.apache.hc.core5.http.HttpHost;
 import org.jspecify.annotations.Nullable;
 
-/// The proxies that registries are asked through. The variables are those that Docker's daemon
-/// obeys, and mean the same: `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in capital or small
+/// The proxies that registries and CAs are asked through. The variables are those that Docker's
+/// daemon obeys, and mean the same: `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, in capital or small
 /// letters.
 ///
 /// @param environment the variables
-record Proxies(Map<String, String> environment) {
+public record Proxies(Map<String, String> environment) {
 
-  /// The proxy on the way to an address, or null for none.
-  @Nullable HttpHost to(HttpHost address) throws HttpException {
-    var variable = address.getSchemeName().toUpperCase(Locale.ROOT) + "_PROXY";
+  /// The unresolved proxy on the way to a host, or null for none.
+  ///
+  /// @param port negative for the scheme's
+  /// @throws IOException if the variable is malformed
+  public @Nullable InetSocketAddress to(String scheme, String host, int port) throws IOException {
+    var usualPort = scheme.equalsIgnoreCase("https") ? 443 : 80;
+    var variable = scheme.toUpperCase(Locale.ROOT) + "_PROXY";
     var proxy = value(variable);
-    if (proxy.isEmpty() || isDirect(address)) {
+    if (proxy.isEmpty() || isDirect(host, port < 0 ? usualPort : port)) {
       return null;
     }
     try {
       var uri = URI.create(proxy.contains("://") ? proxy : "http://" + proxy);
       if ("http".equals(uri.getScheme()) && uri.getHost() != null && uri.getUserInfo() == null) {
-        return new HttpHost(uri.getHost(), uri.getPort() < 0 ? 80 : uri.getPort());
+        return InetSocketAddress.createUnresolved(
+            uri.getHost(), uri.getPort() < 0 ? 80 : uri.getPort());
       }
     } catch (IllegalArgumentException e) {
-      throw new HttpException(variable + " of the daemon is no address", e);
+      throw new IOException(variable + " of the daemon is no address", e);
     }
-    throw new HttpException(variable + " of the daemon must be like http://HOST:PORT");
+    throw new IOException(variable + " of the daemon must be like http://HOST:PORT");
   }
 
   private String value(String name) {
@@ -42,12 +45,11 @@ record Proxies(Map<String, String> environment) {
         : value.strip();
   }
 
-  private boolean isDirect(HttpHost address) {
-    var host = address.getHostName().toLowerCase(Locale.ROOT).replaceAll("[\\[\\]]", "");
+  private boolean isDirect(String name, int port) {
+    var host = name.toLowerCase(Locale.ROOT).replaceAll("[\\[\\]]", "");
     if (host.equals("localhost") || isWithin("127.0.0.0/8", host) || isWithin("::1/128", host)) {
       return true;
     }
-    var port = DefaultSchemePortResolver.INSTANCE.resolve(address);
     for (var rule : value("NO_PROXY").toLowerCase(Locale.ROOT).split(",", -1)) {
       if (matches(rule.strip(), host, port)) {
         return true;

@@ -10,6 +10,7 @@ import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
 import dev.skein.manager.duty.autoscale.Autoscaler;
 import dev.skein.manager.duty.backup.BackupScheduler;
+import dev.skein.manager.duty.certificate.CertificateKeeper;
 import dev.skein.manager.duty.upgrade.UpgradeService;
 import dev.skein.manager.member.AuditTrailService;
 import dev.skein.manager.member.CertificateAuthorityService;
@@ -165,6 +166,7 @@ public final class ManagerNode implements AutoCloseable {
             execs,
             upgrades,
             new RoleFollower(store, roster),
+            new CertificateKeeper(store, config.clock(), config.random()),
             new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);

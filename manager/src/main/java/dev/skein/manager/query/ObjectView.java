@@ -10,6 +10,7 @@ import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.GetRequest;
@@ -121,9 +122,21 @@ public final class ObjectView {
     return secret.toBuilder().setSpec(secret.getSpec().toBuilder().clearData()).build();
   }
 
-  /// Removes the roots' private keys.
+  /// Removes the private keys.
+  static Certificate certificate(Certificate certificate) {
+    var shown = certificate.toBuilder();
+    if (certificate.hasIssued()) {
+      shown.getIssuedBuilder().clearKey();
+    }
+    if (certificate.hasOrder()) {
+      shown.getOrderBuilder().clearKey();
+    }
+    return shown.build();
+  }
+
+  /// Removes the private keys of the roots and of the ACME account.
   public static Cluster cluster(Cluster cluster) {
-    var shown = cluster.toBuilder();
+    var shown = cluster.toBuilder().clearRouteAuthority().clearAcmeAccount();
     if (cluster.hasRootCa()) {
       shown.getRootCaBuilder().clearKey();
     }

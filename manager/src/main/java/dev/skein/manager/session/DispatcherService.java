@@ -18,13 +18,19 @@ import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RegistryAuthRequest;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
+import dev.skein.state.StoreException;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.time.Duration;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +42,8 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
   /// Trailer of a refusal: the leader's `host:port`.
   public static final Metadata.Key<String> LEADER =
       Metadata.Key.of("skein-leader", Metadata.ASCII_STRING_MARSHALLER);
+
+  private static final Duration ASK_AGAIN = Duration.ofMillis(20);
 
   private final String nodeId;
   private final ClusterStore store;
@@ -98,6 +106,27 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     return current == null
         ? CompletableFuture.completedFuture(false)
         : CompletableFuture.supplyAsync(() -> current.send(to, message), current::execute);
+  }
+
+  /// Waits until all connected nodes that serve routes have applied a commit.
+  ///
+  /// @param index of a commit that changed something
+  /// @return the ids of the nodes that have not confirmed it in time
+  /// @throws StoreException.NotLeaderException if this manager does not lead
+  public List<String> awaitRouting(long index, Duration patience) throws InterruptedException {
+    var end = clock.instant().plus(patience);
+    var answers = new LinkedBlockingQueue<List<String>>();
+    for (var current = loop; current != null; current = loop) {
+      var asked = current;
+      asked.execute(() -> answers.add(asked.unconfirmedRouting(index)));
+      // A loop that closes drops the question.
+      var behind = answers.poll(1, TimeUnit.SECONDS);
+      if (behind != null && (behind.isEmpty() || !clock.instant().isBefore(end))) {
+        return behind;
+      }
+      LockSupport.parkNanos(ASK_AGAIN.toNanos());
+    }
+    throw new StoreException.NotLeaderException(null);
   }
 
   /// Reports the sessions, if this manager leads.

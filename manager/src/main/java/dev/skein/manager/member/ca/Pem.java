@@ -8,11 +8,16 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
+import java.security.KeyPair;
 import java.security.PrivateKey;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPrivateKey;
+import java.security.spec.ECPoint;
+import java.security.spec.ECPublicKeySpec;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.List;
+import org.bouncycastle.asn1.x9.ECNamedCurveTable;
 import org.bouncycastle.util.io.pem.PemObject;
 import org.bouncycastle.util.io.pem.PemReader;
 import org.bouncycastle.util.io.pem.PemWriter;
@@ -42,6 +47,11 @@ public final class Pem {
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /// In PKCS#8.
+  public static String encode(PrivateKey key) {
+    return encode(PRIVATE_KEY, key.getEncoded());
   }
 
   /// The content (DER) of the first object in `pem`.
@@ -84,6 +94,23 @@ public final class Pem {
     try {
       return KeyFactory.getInstance("EC")
           .generatePrivate(new PKCS8EncodedKeySpec(decode(PRIVATE_KEY, pem)));
+    } catch (GeneralSecurityException e) {
+      throw new IllegalArgumentException("unreadable private key", e);
+    }
+  }
+
+  /// Reads a P-256 private key in PKCS#8, and derives its public key.
+  ///
+  /// @throws IllegalArgumentException as [#privateKey] does
+  public static KeyPair keyPair(String pem) {
+    var key = (ECPrivateKey) privateKey(pem);
+    var point = ECNamedCurveTable.getByName("P-256").getG().multiply(key.getS()).normalize();
+    var spec =
+        new ECPublicKeySpec(
+            new ECPoint(point.getXCoord().toBigInteger(), point.getYCoord().toBigInteger()),
+            key.getParams());
+    try {
+      return new KeyPair(KeyFactory.getInstance("EC").generatePublic(spec), key);
     } catch (GeneralSecurityException e) {
       throw new IllegalArgumentException("unreadable private key", e);
     }

@@ -22,6 +22,7 @@ import org.bouncycastle.asn1.x509.GeneralNames;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
 import org.bouncycastle.cert.CertIOException;
+import org.bouncycastle.cert.X509v3CertificateBuilder;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
@@ -32,8 +33,8 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 /// The lifetimes, and the hour of backdating against clock differences, are SwarmKit's.
 public final class RootAuthority {
 
-  private static final Duration ROOT_EXPIRY = Duration.ofDays(20 * 365);
-  private static final Duration BACKDATED = Duration.ofHours(1);
+  static final Duration ROOT_EXPIRY = Duration.ofDays(20 * 365);
+  static final Duration BACKDATED = Duration.ofHours(1);
   private static final int SERIAL_BITS = 127;
 
   private final X509Certificate certificate;
@@ -135,7 +136,7 @@ public final class RootAuthority {
     }
   }
 
-  private static X509Certificate sign(JcaX509v3CertificateBuilder builder, PrivateKey key)
+  static X509Certificate sign(X509v3CertificateBuilder builder, PrivateKey key)
       throws GeneralSecurityException, OperatorCreationException {
     var signer =
         new JcaContentSignerBuilder(CertificateRequest.SIGNATURE)
@@ -144,7 +145,7 @@ public final class RootAuthority {
     return new JcaX509CertificateConverter().getCertificate(builder.build(signer));
   }
 
-  private static BigInteger serial(SecureRandom random) {
+  static BigInteger serial(SecureRandom random) {
     return new BigInteger(SERIAL_BITS, random).setBit(0);
   }
 }

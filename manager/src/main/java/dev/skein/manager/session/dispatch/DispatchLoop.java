@@ -96,6 +96,11 @@ public final class DispatchLoop implements AutoCloseable {
     return true;
   }
 
+  /// As [DispatcherCore#unconfirmedRouting]. Only on the loop's thread.
+  public List<String> unconfirmedRouting(long index) {
+    return core.unconfirmedRouting(index);
+  }
+
   /// The number of open sessions; on any thread.
   public int sessions() {
     return streams.size();

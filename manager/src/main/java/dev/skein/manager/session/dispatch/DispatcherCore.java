@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.fact.Upgrades;
 import dev.skein.manager.session.network.NetworkFeed;
+import dev.skein.manager.session.routing.RoutingFeed;
 import dev.skein.model.Defaults;
 import dev.skein.model.Roots;
 import dev.skein.model.Times;
@@ -13,6 +14,7 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -27,6 +29,7 @@ import io.grpc.StatusException;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// The leader's decisions about worker sessions: `(event, now)` to effects. It has no thread, clock
@@ -46,6 +49,7 @@ public final class DispatcherCore {
   private final Drains drains;
   private final MeshTable mesh;
   private final NetworkFeed networks;
+  private final RoutingFeed routing;
   private final Presence presence;
 
   private ClusterState state;
@@ -69,6 +73,7 @@ public final class DispatcherCore {
     presence = new Presence(state, timing, standstill, sessions::warn, now);
     mesh = new MeshTable(state);
     networks = new NetworkFeed(state, sessions::sendNetworks);
+    routing = new RoutingFeed(state, this::sendRouting);
     drains = new Drains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }
@@ -116,6 +121,7 @@ public final class DispatcherCore {
     networks.subscribe(nodeId, hello.getDescription());
     sessions.send(opened, DispatcherMessage.newBuilder().setNode(node));
     sessions.send(opened, DispatcherMessage.newBuilder().setManagers(managers));
+    routing.subscribe(nodeId, opened.featureLevel);
     sessions.assignAll(opened, state);
     sessions.sendMesh(opened, mesh.complete());
     drains.opened(state, nodeId);
@@ -162,6 +168,7 @@ public final class DispatcherCore {
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
       case NETWORKS_APPLIED ->
           drains.applied(from.nodeId, message.getNetworksApplied().getSequence());
+      case ROUTING_APPLIED -> routing.applied(from.nodeId, message.getRoutingApplied().getIndex());
       case STATS -> reports.measured(from.nodeId, message.getStats());
       case MESH_WAITING -> reports.wanted(message.getMeshWaiting().getServiceIdsList());
       case DESCRIPTION -> {
@@ -204,6 +211,7 @@ public final class DispatcherCore {
       case Commit commit -> {
         mesh.committed(commit);
         networks.committed(commit);
+        routing.committed(commit);
         HolderNudges.committed(sessions, commit);
         for (var change : commit.changes()) {
           var task = change.of(Kinds.TASK);
@@ -221,6 +229,7 @@ public final class DispatcherCore {
         // The missed changes are unknown, so every agent starts over with the current state.
         mesh.reset(state);
         networks.reset(state);
+        routing.reset(state);
         clusterChanged();
         for (var session : List.copyOf(sessions.all())) {
           end(session, Status.Code.UNAVAILABLE, "the manager has to begin again", now);
@@ -266,6 +275,11 @@ public final class DispatcherCore {
   public @Nullable Long sessionOf(String nodeId) {
     var session = sessions.of(nodeId);
     return session == null ? null : session.key;
+  }
+
+  /// As [RoutingFeed#unconfirmed].
+  public List<String> unconfirmedRouting(long index) {
+    return routing.unconfirmed(index);
   }
 
   // ---- Changes from the log
@@ -357,9 +371,16 @@ public final class DispatcherCore {
     sessions.add(new DispatchEffect.End(session.key, code, reason));
   }
 
+  private void sendRouting(String nodeId, RoutingUpdate update) {
+    sessions.send(
+        Objects.requireNonNull(sessions.of(nodeId)),
+        DispatcherMessage.newBuilder().setRouting(update));
+  }
+
   private void drop(NodeSession session) {
     sessions.close(session);
     networks.unsubscribe(session.nodeId);
+    routing.unsubscribe(session.nodeId);
     reports.closed(session);
   }
 
@@ -369,6 +390,9 @@ public final class DispatcherCore {
     var update = mesh.changed(sessions.all().size(), now);
     for (var session : sessions.all()) {
       sessions.sendMesh(session, update);
+    }
+    if (mesh.wakeAt() == null) {
+      routing.settle();
     }
     sessions.assignChanges(state);
     reports.write(() -> ++proposals, now);

@@ -1,0 +1,158 @@
+package dev.skein.manager.session.routing;
+
+import dev.skein.model.FilterValue;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.RoutingUpdate;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+
+/// Sends [RoutingContent] to the nodes that serve routes, and keeps their confirmations.
+///
+/// What is new goes out before the mesh's table of the same commit, and removals and the index
+/// follow that table. So a node never has a route without its certificate or its password file. Not
+/// thread-safe: owned by the dispatcher's core.
+public final class RoutingFeed {
+
+  private static final RoutingUpdate NOTHING = RoutingUpdate.newBuilder().setComplete(true).build();
+
+  private final BiConsumer<String, RoutingUpdate> send;
+  private final Set<String> subscribed = new HashSet<>();
+  private final Map<String, Progress> serving = new TreeMap<>();
+
+  /// The nodes that have had an update since their last index, or have stopped serving.
+  private final Set<String> unsettled = new TreeSet<>();
+
+  private ClusterState state;
+  private RoutingContent content;
+
+  private static final class Progress {
+    private long sent;
+    private long applied;
+  }
+
+  /// @param send takes a subscribed node's id and its next message
+  public RoutingFeed(ClusterState state, BiConsumer<String, RoutingUpdate> send) {
+    this.state = state;
+    this.send = send;
+    content = new RoutingContent(state);
+  }
+
+  /// Starts over from a state. All sessions must end.
+  public void reset(ClusterState from) {
+    state = from;
+    content = new RoutingContent(from);
+  }
+
+  /// Sends a node all that it needs, and the changes from now on.
+  ///
+  /// @param level of the node's program; an older one gets nothing
+  public void subscribe(String nodeId, int level) {
+    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+      subscribed.add(nodeId);
+      if (serves(nodeId)) {
+        begin(nodeId);
+      } else {
+        send.accept(nodeId, NOTHING);
+      }
+    }
+  }
+
+  /// The node's session has ended.
+  public void unsubscribe(String nodeId) {
+    subscribed.remove(nodeId);
+    serving.remove(nodeId);
+    unsettled.remove(nodeId);
+  }
+
+  private void begin(String nodeId) {
+    serving.put(nodeId, new Progress());
+    tell(nodeId, content.complete());
+  }
+
+  private boolean serves(String nodeId) {
+    var node = state.node(nodeId);
+    var cluster = state.cluster();
+    var label = cluster == null ? "" : cluster.getSpec().getRouting().getNodeLabel();
+    return node != null
+        && (label.isEmpty() || FilterValue.hasLabel(node.getSpec().getLabelsMap(), label));
+  }
+
+  private void tell(String nodeId, List<RoutingUpdate> parts) {
+    parts.forEach(part -> send.accept(nodeId, part));
+    unsettled.add(nodeId);
+  }
+
+  private void broadcast(List<RoutingUpdate> parts) {
+    if (!parts.isEmpty()) {
+      serving.keySet().forEach(nodeId -> tell(nodeId, parts));
+    }
+  }
+
+  /// Sends what a commit adds or changes. Must come before the mesh's update.
+  public void committed(Commit commit) {
+    state = commit.after();
+    var added = content.committed(commit);
+    var turned = new TreeSet<String>();
+    for (var change : commit.changes()) {
+      if (change.is(Kinds.CLUSTER)) {
+        turned.addAll(subscribed);
+      } else if (change.is(Kinds.NODE) && subscribed.contains(change.id())) {
+        turned.add(change.id());
+      }
+    }
+    turned.removeIf(nodeId -> serves(nodeId) == serving.containsKey(nodeId));
+    // A node that stops serving must not get this commit's keys.
+    serving.keySet().removeAll(turned);
+    broadcast(added);
+    turned.stream().filter(this::serves).forEach(this::begin);
+    unsettled.addAll(turned);
+  }
+
+  /// Sends removals, and asks for confirmations. The nodes must have the mesh's latest table.
+  public void settle() {
+    broadcast(content.dropUnused());
+    for (var nodeId : unsettled) {
+      var progress = serving.get(nodeId);
+      if (progress == null) {
+        send.accept(nodeId, NOTHING);
+      } else {
+        progress.sent = state.index();
+        send.accept(nodeId, RoutingUpdate.newBuilder().setIndex(state.index()).build());
+      }
+    }
+    unsettled.clear();
+  }
+
+  /// A node confirms an index. One beyond those that it was sent counts for nothing.
+  public void applied(String nodeId, long index) {
+    var progress = serving.get(nodeId);
+    if (progress != null && index <= progress.sent) {
+      progress.applied = Math.max(progress.applied, index);
+    }
+  }
+
+  /// The connected serving nodes that may not yet serve what the commit at `index` changed.
+  public List<String> unconfirmed(long index) {
+    var behind = new ArrayList<String>();
+    serving.forEach(
+        (nodeId, progress) -> {
+          var hasAll =
+              state.index() >= index
+                  && progress.applied == progress.sent
+                  && !unsettled.contains(nodeId);
+          if (!hasAll && progress.applied < index) {
+            behind.add(nodeId);
+          }
+        });
+    return behind;
+  }
+}

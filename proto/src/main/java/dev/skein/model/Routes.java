@@ -1,5 +1,7 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
@@ -16,6 +18,9 @@ public final class Routes {
 
   /// Begins the name of the certificate that a secret holds.
   public static final String SECRET_PREFIX = "secret:";
+
+  /// The name of the ports that a task has for routes alone. They are no published ports.
+  public static final String PORT_NAME = "skein.route";
 
   /// Reserved names (RFC 6761, 6762 and 8375), and customary ones that are not in the public DNS.
   private static final List<String> PRIVATE_SUFFIXES =
@@ -70,5 +75,22 @@ public final class Routes {
 
   public static int httpsPort(RoutingConfig config) {
     return config.getHttpsPort() == 0 ? HTTPS_PORT : config.getHttpsPort();
+  }
+
+  /// Where clients reach the route.
+  public static String url(RoutingConfig config, Route route) {
+    var plain = route.getTls() == RouteTls.ROUTE_TLS_OFF;
+    var port = plain ? httpPort(config) : httpsPort(config);
+    return (plain ? "http://" : "https://")
+        + route.getHost()
+        + (port == (plain ? HTTP_PORT : HTTPS_PORT) ? "" : ":" + port)
+        + route.getPath();
+  }
+
+  /// Whether routes need the published port for themselves.
+  public static boolean needs(RoutingConfig config, PortConfig port) {
+    return Ports.protocol(port) == Protocol.PROTOCOL_TCP
+        && (port.getPublishedPort() == httpPort(config)
+            || port.getPublishedPort() == httpsPort(config));
   }
 }

@@ -13,7 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The things that only one object may hold at a time: addresses, VXLAN ids, subnets of the pool.
+/// The things that only one object may hold at a time: addresses, VXLAN ids, subnets of the pool,
+/// routes.
 ///
 /// An object's claims follow from its fields, so nothing can leak. The state indexes them (see
 /// [ClusterState#claims]) and refuses a change that claims something twice.
@@ -31,16 +32,21 @@ public final class Claims {
     return "vni=" + vni;
   }
 
+  /// The prefix of the claims to all routes.
+  public static final String ROUTES = "route=";
+
+  /// The claim to a route. With an empty path, also the prefix of all claims to routes of the host.
+  public static String route(String host, String path) {
+    return ROUTES + host + " " + path;
+  }
+
   static List<String> of(@Nullable Message object) {
     return switch (object) {
       case Task task
           when task.getAttachmentsCount() > 0
               && !TaskStates.isTerminal(task.getStatus().getState()) ->
           task.getAttachmentsList().stream().flatMap(Claims::addresses).toList();
-      case Service service when service.getEndpoint().getVirtualIpsCount() > 0 ->
-          service.getEndpoint().getVirtualIpsList().stream()
-              .map(ip -> in(ip.getNetworkId(), ip.getAddr()))
-              .toList();
+      case Service service -> ofService(service);
       case Node node ->
           node.getContainerAttachmentsList().stream()
               .filter(ContainerAttachment::hasAttachment)
@@ -49,6 +55,19 @@ public final class Claims {
       case Network network -> ofNetwork(network);
       case null, default -> List.of();
     };
+  }
+
+  private static List<String> ofService(Service service) {
+    var claims = new ArrayList<String>();
+    for (var ip : service.getEndpoint().getVirtualIpsList()) {
+      claims.add(in(ip.getNetworkId(), ip.getAddr()));
+    }
+    if (!service.getPendingDelete()) {
+      for (var route : service.getSpec().getRoutesList()) {
+        claims.add(route(route.getHost(), route.getPath()));
+      }
+    }
+    return claims;
   }
 
   private static Stream<String> addresses(NetworkAttachment attachment) {

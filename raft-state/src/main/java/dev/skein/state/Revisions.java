@@ -18,6 +18,19 @@ public final class Revisions {
         .build();
   }
 
+  /// The current revision as the service keeps it when another one begins.
+  public static SpecRevision retired(Service service) {
+    var revision = current(service).toBuilder();
+    for (var route : service.getSpec().getRoutesList()) {
+      revision
+          .addRoutesBuilder()
+          .setHost(route.getHost())
+          .setPath(route.getPath())
+          .setTargetPort(route.getTargetPort());
+    }
+    return revision.build();
+  }
+
   /// The revision with this version, or null when the service no longer has it.
   public static @Nullable SpecRevision find(Service service, long specVersion) {
     if (service.getSpecVersion() == specVersion) {

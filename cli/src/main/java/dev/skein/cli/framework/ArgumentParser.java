@@ -1,5 +1,6 @@
 package dev.skein.cli.framework;
 
+import dev.skein.model.Suggestion;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;

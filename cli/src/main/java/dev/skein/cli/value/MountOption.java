@@ -3,6 +3,7 @@ package dev.skein.cli.value;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.model.LetterCase;
+import dev.skein.model.Quantity;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

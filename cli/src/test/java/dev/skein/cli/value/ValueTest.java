@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.model.CommandWords;
 import dev.skein.model.GoDuration;
+import dev.skein.model.Quantity;
 import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

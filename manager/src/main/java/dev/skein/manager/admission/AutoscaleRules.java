@@ -44,11 +44,11 @@ final class AutoscaleRules {
     checkTargets(autoscale);
     checkDelay("autoscale-scale-down-delay", autoscale.getScaleDownDelay());
     checkDelay("autoscale-scale-up-delay", autoscale.getScaleUpDelay());
-    if (needsMesh(autoscale) && !hasMeshPort(spec)) {
+    if (needsMesh(autoscale) && !hasMeshPort(spec) && spec.getRoutesCount() == 0) {
       throw invalid(
           "autoscale: service %s publishes no tcp port through the mesh, which is what counts"
-              + " connections and wakes a service that has no replicas: publish one, or use min 1"
-              + " and target-cpu",
+              + " connections and wakes a service that has no replicas: publish one, add a route,"
+              + " or use min 1 and target-cpu",
           spec.getName());
     }
   }

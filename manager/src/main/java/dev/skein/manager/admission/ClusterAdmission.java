@@ -50,6 +50,7 @@ final class ClusterAdmission {
               ? BeyondDocker.kept(cluster.getSpec(), request.getSpec())
               : request.getSpec();
       check(spec);
+      RoutingRules.checkChange(state, spec.getRouting());
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
@@ -123,6 +124,7 @@ final class ClusterAdmission {
   static void check(ClusterSpec spec) throws Rejection {
     SpecLimits.checkSize("cluster", spec);
     ServiceSpecRules.checkLabels("cluster", spec.getLabelsMap());
+    RoutingRules.check(spec.getRouting());
     var dispatcher = spec.getDispatcher();
     Durations.checkAtLeast(
         "heartbeat period",

@@ -109,7 +109,7 @@ final class HealthcheckRules {
 
   private static void checkPort(List<String> words, EndpointSpec endpoint) throws Rejection {
     if (words.isEmpty()) {
-      if (endpoint.getPortsCount() == 0) {
+      if (endpoint.getPortsCount() == 0 && endpoint.getRoutePortsCount() == 0) {
         throw invalid(
             "Healthcheck: the test names no port and the service has none: publish one or name it,"
                 + " as in --health-http 8080/health");

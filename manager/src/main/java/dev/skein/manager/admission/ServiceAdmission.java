@@ -18,6 +18,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ComposeOnly;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.model.Defaults;
+import dev.skein.model.Features;
 import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Ports;
@@ -56,6 +57,9 @@ final class ServiceAdmission {
       throws Rejection {
     var given = ServiceCounts.filled(request.getSpec());
     var spec = ServiceNetworks.resolved(state, ContainerRules.withoutEmptySettings(given));
+    var warnings = new ArrayList<String>();
+    var level = Features.level(state.cluster());
+    spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
     ServiceSpecRules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
@@ -68,6 +72,7 @@ final class ServiceAdmission {
               : "");
     }
     checkPublishedPorts(state, id, spec);
+    RouteRules.check(state, id, spec);
     checkTasks(state, 0, spec);
     if (state.services().size() >= Limits.SERVICES) {
       throw exhausted(
@@ -77,8 +82,9 @@ final class ServiceAdmission {
     if (Mode.of(spec).isJob()) {
       Jobs.begin(created, now);
     }
+    warnings.addAll(warnings(state, spec));
     return Admitted.of(id, ChangeSets.create(withAuth(created.build(), request.getRegistryAuth())))
-        .with(warnings(state, spec));
+        .with(warnings);
   }
 
   static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
@@ -107,6 +113,10 @@ final class ServiceAdmission {
             request.getRollback()
                 ? Updates.previousSpec(service)
                 : ContainerRules.withoutEmptySettings(given));
+    if (!request.getRollback()) {
+      spec =
+          RouteLabels.applied(Features.level(state.cluster()), service.getSpec(), spec, warnings);
+    }
     ServiceSpecRules.check(spec);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     checkUnchangeable(service.getSpec(), spec);
@@ -118,6 +128,7 @@ final class ServiceAdmission {
     }
     checkReplicas(service.getSpec(), spec);
     checkPublishedPorts(state, service.getId(), spec);
+    RouteRules.check(state, service.getId(), spec);
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
         request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
@@ -162,6 +173,7 @@ final class ServiceAdmission {
     var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
     warnings.addAll(ContainerRules.warnings(task));
     warnings.addAll(LikelyMistakes.in(spec));
+    warnings.addAll(RouteRules.warnings(state, spec));
     warnings.addAll(PortOptionRules.warnings(state, spec.getEndpointSpec().getPortsList()));
     return warnings;
   }
@@ -404,7 +416,7 @@ final class ServiceAdmission {
     var replaced = service.toBuilder().setSpec(spec);
     if (TaskContent.isNewRevision(service.getSpec(), spec)) {
       replaced
-          .addRevisions(Revisions.current(service))
+          .addRevisions(Revisions.retired(service))
           .setSpecVersion(service.getSpecVersion() + 1);
     }
     if (Mode.of(spec).isJob()) {

@@ -58,6 +58,7 @@ final class ServiceSpecRules {
       checkUpdate("rollback", spec.getRollbackConfig());
     }
     checkEndpoint(spec.getEndpointSpec());
+    RouteRules.check(spec);
     if (spec.hasAutoscale()) {
       AutoscaleRules.check(spec);
     }

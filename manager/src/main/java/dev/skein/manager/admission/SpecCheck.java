@@ -1,7 +1,7 @@
 package dev.skein.manager.admission;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.ServiceCounts;
+import dev.skein.model.Features;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.Optional;
 
@@ -21,7 +21,9 @@ public final class SpecCheck {
   /// The first reason for which managers would refuse a spec.
   public static Optional<String> problem(ServiceSpec spec) {
     try {
-      ServiceSpecRules.check(ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec)));
+      ServiceSpecRules.check(
+          RouteLabels.expected(
+              Features.PROGRAM, ServiceSpec.getDefaultInstance(), Admission.tidied(spec)));
       return Optional.empty();
     } catch (Rejection refused) {
       return Optional.of(refused.getMessage());

@@ -28,6 +28,7 @@ public final class SpecLimits {
   static final int CONSTRAINTS = 64;
   static final int PREFERENCES = 16;
   static final int PORTS = 256;
+  static final int ROUTES = 500;
 
   /// Longest duration in a spec.
   static final Duration DURATION = Duration.ofDays(365);

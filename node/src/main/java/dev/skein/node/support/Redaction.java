@@ -53,6 +53,8 @@ final class Redaction {
           PortConfig name task_addr host_addr
           Rearrangement id emptied_node_ids
           RemoteManager node_id addr
+          Route host path certificate_secret sticky_cookie allow basic_auth_secret
+          RoutingConfig trusted_proxies
           Schedule expression timezone
           SecretReference secret_id secret_name
           ServiceSpec aliases

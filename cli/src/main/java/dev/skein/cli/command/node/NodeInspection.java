@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.cli.value.Quantity;
+import dev.skein.model.Quantity;
 
 /// `skein node inspect`
 final class NodeInspection {

@@ -13,7 +13,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.value.ContainerValues;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.MountOption;
-import dev.skein.cli.value.Quantity;
+import dev.skein.model.Quantity;
 import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -33,6 +33,7 @@ final class ServiceCreate {
         .optionsFirst()
         .examples(
             "skein service create --name web --replicas 3 --publish 8080:80 nginx:1.27",
+            "skein service create --name shop --replicas 3 --route shop.example.com:80 nginx:1.27",
             "skein service create --name web --process --publish 8080 -- skein whoami",
             "skein service create --name agent --mode global --process -- /usr/bin/agent -v",
             "skein service create --name sums --mode replicated-job --replicas 20"

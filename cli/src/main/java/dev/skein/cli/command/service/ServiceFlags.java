@@ -3,8 +3,8 @@ package dev.skein.cli.command.service;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.cli.value.PublishedPort;
-import dev.skein.cli.value.Quantity;
 import dev.skein.model.CommandWords;
+import dev.skein.model.Quantity;
 import dev.skein.model.RuntimeKind;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,6 +58,7 @@ public final class ServiceFlags {
             .byDefault("replicated"));
     flags.addAll(ScheduleFlags.create());
     flags.add(PUBLISH);
+    flags.add(RouteFlags.ROUTE);
     flags.addAll(NetworkFlags.create());
     flags.add(ENV);
     flags.add(Flag.list("env-file", "list", "Read environment variables from a file"));
@@ -81,6 +82,11 @@ public final class ServiceFlags {
     flags.add(
         Flag.of("args", "command", "Arguments of the command, as one text", CommandWords::split));
     both(flags, PUBLISH, "Add or change a published port", "Remove by the target port");
+    both(
+        flags,
+        RouteFlags.ROUTE,
+        "Add a route, or replace the one with its host and path: HOST[/PATH]:PORT[,OPTION...]",
+        "Remove a route by HOST[/PATH]");
     flags.addAll(NetworkFlags.update());
     both(flags, ENV, "Add or change an environment variable", "Remove a variable");
     both(flags, LABEL, "Add or change a label (KEY=VALUE)", "Remove a label by its key");

@@ -13,9 +13,9 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.value.PortOption;
-import dev.skein.cli.value.Quantity;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.GoDuration;
+import dev.skein.model.Quantity;
 import java.io.IOException;
 import java.util.List;
 
@@ -64,6 +64,7 @@ final class ServiceInspection {
     NetworkFlags.show(service, sheet);
     sheet.line("Endpoint Mode", endpointMode(service));
     ports(Json.array(service, "Endpoint.Ports"), sheet);
+    RouteFlags.show(Json.array(service, "Spec.Routes"), sheet);
     return sheet.toString();
   }
 

@@ -102,6 +102,9 @@ public final class ServiceListing {
         texts.add(TaskCells.port(port));
       }
     }
+    for (JsonElement route : Json.array(service, "Spec.Routes")) {
+      texts.add(RouteFlags.address(route) + "->" + Json.text(route, "TargetPort"));
+    }
     return String.join(", ", texts);
   }
 }

@@ -51,6 +51,7 @@ final class ServiceSpecEdit {
     PlacementFlags.apply(spec, arguments);
     copy("replicas-max-per-node", "TaskTemplate.Placement.MaxReplicas");
     NetworkFlags.apply(spec, arguments);
+    RouteFlags.apply(spec, arguments);
     rollout("update", "UpdateConfig");
     rollout("rollback", "RollbackConfig");
     copy("max-unavailable", "MaxUnavailable");

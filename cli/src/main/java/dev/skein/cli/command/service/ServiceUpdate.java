@@ -31,6 +31,7 @@ final class ServiceUpdate {
         .examples(
             "skein service update --image nginx:1.28 web",
             "skein service update --env-add MODE=fast --publish-add 8443:443 web",
+            "skein service update --route-add example.com/api:8080,strip-prefix,max-body=10m web",
             "skein service update --update-parallelism 2 --update-delay 10s --force web",
             "skein service update --update-canary 1 --image nginx:1.28 web",
             "skein service update web -- skein whoami --port 9000",

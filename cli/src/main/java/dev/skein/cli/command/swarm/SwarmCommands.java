@@ -124,6 +124,7 @@ public final class SwarmCommands {
             Flag.bool(
                 "force-new-cluster",
                 "Recover from a lost quorum: keep the state, with this node as the only manager"))
+        .flags(RoutingFlags.all())
         .examples(
             "skein swarm init",
             "skein swarm init --advertise-addr 192.168.99.100",
@@ -169,6 +170,7 @@ public final class SwarmCommands {
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
     BackupFlags.apply(spec, arguments);
+    RoutingFlags.apply(spec, arguments);
   }
 
   static Leaf join() {
@@ -319,10 +321,12 @@ public final class SwarmCommands {
             AUTO_REBALANCE,
             SwarmLock.AUTOLOCK)
         .flags(BackupFlags.all())
+        .flags(RoutingFlags.all())
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --auto-rebalance",
+            "skein swarm update --acme-agree-terms --acme-email admin@example.com",
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
                 + " pass")
         .calls(

@@ -3,9 +3,9 @@ package dev.skein.cli.compose.convert;
 import static dev.skein.cli.compose.convert.Setting.require;
 
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.value.Quantity;
 import dev.skein.model.ContainerSettings;
 import dev.skein.model.Defaults;
+import dev.skein.model.Quantity;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointMode;
 import dev.skein.proto.v1.FailureAction;

@@ -1,10 +1,10 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.image.Build;
-import dev.skein.cli.value.Quantity;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
+import dev.skein.model.Quantity;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

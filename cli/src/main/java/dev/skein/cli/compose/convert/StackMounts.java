@@ -3,8 +3,8 @@ package dev.skein.cli.compose.convert;
 import static dev.skein.cli.compose.convert.Setting.require;
 
 import dev.skein.cli.compose.model.Project;
-import dev.skein.cli.value.Quantity;
 import dev.skein.model.Mounts;
+import dev.skein.model.Quantity;
 import dev.skein.model.SharedVolumes;
 import dev.skein.proto.v1.BindOptions;
 import dev.skein.proto.v1.ImageOptions;

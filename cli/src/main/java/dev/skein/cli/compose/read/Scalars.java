@@ -2,9 +2,9 @@ package dev.skein.cli.compose.read;
 
 import static dev.skein.cli.compose.read.Values.text;
 
-import dev.skein.cli.value.Quantity;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
+import dev.skein.model.Quantity;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.file.Path;

@@ -4,6 +4,7 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Quirk;
+import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PortConfig;
@@ -69,7 +70,7 @@ final class Discovery {
             && task.getAttachmentsCount() == 0
             && !TaskStates.isTerminal(task.getStatus().getState());
     return task.getStatus().getPortsList().stream()
-        .filter(port -> all || isHostMode(port))
+        .filter(port -> isHostMode(port) || (all && !port.getName().equals(Routes.PORT_NAME)))
         .toList();
   }
 

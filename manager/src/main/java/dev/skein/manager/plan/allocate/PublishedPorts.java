@@ -1,7 +1,9 @@
 package dev.skein.manager.plan.allocate;
 
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.model.Ports;
+import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -25,7 +27,8 @@ final class PublishedPorts {
 
   private final ClusterState state;
   private @Nullable Map<Port, Service> holders;
-  // Ports that tasks publish on their own nodes, where the mesh can't listen on them.
+  // Ports that the mesh can't listen on: those of routes, and those that tasks publish on their own
+  // nodes.
   private final Set<Port> hostPorts = new HashSet<>();
 
   PublishedPorts(ClusterState state) {
@@ -54,6 +57,9 @@ final class PublishedPorts {
         var holder = taken.get(key);
         if (holder != null && !holder.getId().equals(service.getId())) {
           return new Refused(conflict(key, holder));
+        }
+        if (Routes.needs(ClusterRoutes.config(state), port) && !ClusterRoutes.isEmpty(state)) {
+          return new Refused("published port %d is in use by routes".formatted(key.number()));
         }
         mine.put(key, service);
       }
@@ -137,6 +143,9 @@ final class PublishedPorts {
     var known = holders;
     if (known == null) {
       known = new HashMap<>();
+      var routing = ClusterRoutes.config(state);
+      hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpPort(routing)));
+      hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpsPort(routing)));
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!Endpoints.isHostMode(port)) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.update;
 
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
@@ -13,6 +14,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.model.Routes;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Service;
@@ -23,6 +25,7 @@ import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -90,6 +93,7 @@ public final class UpdatePlanner implements Planner {
 
   private final class Round {
     private final ClusterState state;
+    private final Set<String> restoredRoutes = new HashSet<>();
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
 
@@ -221,12 +225,26 @@ public final class UpdatePlanner implements Planner {
     }
 
     /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning
-    /// never changes.
+    /// never changes. A route that another service has taken meanwhile stays with that one.
     private void rollBack(Service service, String cause) {
+      var previous = Updates.previousSpec(service);
+      var spec = previous.toBuilder().clearRoutes();
+      var lost = "";
+      for (var route : previous.getRoutesList()) {
+        var obstacle = ClusterRoutes.obstacle(state, service.getId(), route);
+        var address = Routes.address(route);
+        if (obstacle == null && restoredRoutes.add(address)) {
+          spec.addRoutes(route);
+        } else {
+          lost =
+              "; not all routes are restored: "
+                  + (obstacle == null ? address + " is in use" : obstacle.reason());
+        }
+      }
       plan.update(
           service.toBuilder()
-              .addRevisions(Revisions.current(service))
-              .setSpec(Updates.previousSpec(service))
+              .addRevisions(Revisions.retired(service))
+              .setSpec(spec)
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
               .setSpecVersion(service.getSpecVersion() + 1)
@@ -234,7 +252,7 @@ public final class UpdatePlanner implements Planner {
                   UpdateStatus.newBuilder()
                       .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
                       .setStartedAt(Times.timestamp(now))
-                      .setMessage("update rolled back" + cause))
+                      .setMessage("update rolled back" + cause + lost))
               .build());
     }
 

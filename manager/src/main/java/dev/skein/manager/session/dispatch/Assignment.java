@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
@@ -13,6 +14,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ObjectChange;
 import dev.skein.state.Revisions;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -88,17 +90,20 @@ final class Assignment {
   }
 
   /// The service's ports at the task's revision. At the current revision they include the allocated
-  /// published ports.
+  /// published ports. Those for routes come last.
   static List<PortConfig> ports(ClusterState state, Task task) {
     var service = state.service(task.getServiceId());
-    if (service == null) {
+    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    if (service == null || revision == null) {
       return List.of();
     }
-    if (Revisions.isCurrent(service, task)) {
-      var allocated = service.getEndpoint().getPortsList();
-      return allocated.isEmpty() ? service.getSpec().getEndpointSpec().getPortsList() : allocated;
-    }
-    var revision = Revisions.find(service, task.getSpecVersion());
-    return revision == null ? List.of() : revision.getEndpoint().getPortsList();
+    var allocated = service.getEndpoint().getPortsList();
+    var ports =
+        new ArrayList<>(
+            Revisions.isCurrent(service, task) && !allocated.isEmpty()
+                ? allocated
+                : revision.getEndpoint().getPortsList());
+    revision.getEndpoint().getRoutePortsList().forEach(target -> ports.add(RoutePorts.of(target)));
+    return ports;
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Upgrades;
 import dev.skein.manager.session.network.NetworkFeed;
 import dev.skein.manager.session.routing.RoutingFeed;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
@@ -111,6 +113,7 @@ public final class DispatcherCore {
     }
     var opened = new NodeSession(session, nodeId, ids.next());
     opened.featureLevel = hello.getDescription().getFeatureLevel();
+    opened.hasRoutes = servesRoutes(opened);
     sessions.open(opened);
     presence.opened(nodeId, hello.getAddr(), now);
     if (hello.getShutdown()) {
@@ -222,6 +225,7 @@ public final class DispatcherCore {
             nodeChanged(node, now);
           } else if (change.is(Kinds.CLUSTER)) {
             clusterChanged();
+            sessions.all().forEach(this::followRouteNodes);
           }
         }
       }
@@ -315,11 +319,27 @@ public final class DispatcherCore {
             || before.getRole() != after.getRole()
             || !before.getContainerAttachmentsList().equals(after.getContainerAttachmentsList()))) {
       sessions.send(session, DispatcherMessage.newBuilder().setNode(after));
+      followRouteNodes(session);
     }
     if (before == null
         || after == null
         || !before.getManagerStatus().equals(after.getManagerStatus())) {
       clusterChanged();
+    }
+  }
+
+  private boolean servesRoutes(NodeSession session) {
+    var node = state.node(session.nodeId);
+    return session.featureLevel >= Feature.FEATURE_MACHINES_VALUE
+        && node != null
+        && ClusterRoutes.isChosen(state, node);
+  }
+
+  /// A node that begins or ceases to serve routes gets the whole table anew.
+  private void followRouteNodes(NodeSession session) {
+    if (session.hasRoutes != servesRoutes(session)) {
+      session.hasRoutes = !session.hasRoutes;
+      sessions.sendMesh(session, mesh.complete());
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
@@ -26,13 +27,17 @@ import dev.skein.state.ObjectChange;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// The routing mesh's table: the endpoints of each service that publishes ports in ingress mode.
+/// The routing mesh's table: the endpoints of each service that has routes, or publishes ports in
+/// ingress mode.
 ///
 /// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
 /// unhealthy or no longer wanted, else ready. The table follows from the replicated state, so a new
@@ -123,8 +128,21 @@ final class MeshTable {
         mesh.addPorts(port);
       }
     }
-    if (mesh.getPortsCount() == 0) {
+    var spec = service.getSpec();
+    if (!service.getPendingDelete()) {
+      mesh.addAllRoutes(spec.getRoutesList());
+    }
+    // The ports of removed routes stay, for the requests that are under way.
+    var targets = new LinkedHashSet<>(spec.getEndpointSpec().getRoutePortsList());
+    spec.getRoutesList().forEach(route -> targets.add(route.getTargetPort()));
+    if (mesh.getPortsCount() == 0 && targets.isEmpty()) {
       return null;
+    }
+    var wanted = new ArrayList<>(mesh.getPortsList());
+    targets.forEach(target -> wanted.add(RoutePorts.of(target)));
+    var formerTargets = new HashMap<Long, Map<Integer, Integer>>();
+    for (var revision : service.getRevisionsList()) {
+      formerTargets.put(revision.getVersion(), RoutePorts.formerTargets(service, revision));
     }
     mesh.setServiceName(service.getSpec().getName());
     if (Defaults.scalesToZero(service.getSpec())) {
@@ -136,19 +154,35 @@ final class MeshTable {
       }
       var address = reach(state.node(task.getNodeId()));
       if (!address.isEmpty()) {
+        var told =
+            withFormerPorts(task, formerTargets.getOrDefault(task.getSpecVersion(), Map.of()));
         mesh.addEndpoints(
             MeshEndpoint.newBuilder()
                 .setTaskId(task.getId())
                 .setAddr(address)
-                .addAllPorts(published(mesh.getPortsList(), task.getStatus().getPortsList()))
+                .addAllPorts(published(wanted, told))
                 .setDraining(!TaskStates.wantsToRun(task) || isUnhealthy(task.getStatus())));
       }
     }
     return mesh.build();
   }
 
-  /// Only the task's ports behind published ones: its node may tell many others, and the table goes
-  /// to every node.
+  /// The task's ports. One that lacks the new target port of a route serves it on the former one.
+  private static List<PortConfig> withFormerPorts(Task task, Map<Integer, Integer> formerTargets) {
+    var own = task.getStatus().getPortsList();
+    var ports = new ArrayList<>(own);
+    formerTargets.forEach(
+        (target, former) -> {
+          for (var port : published(List.of(RoutePorts.of(former)), own)) {
+            // With its own address, the task would be asked at the new port.
+            ports.add(port.toBuilder().setTargetPort(target).clearTaskAddr().build());
+          }
+        });
+    return ports;
+  }
+
+  /// Only the task's ports behind published ones and routes: its node may tell many others, and the
+  /// table goes to every node.
   private static List<PortConfig> published(List<PortConfig> published, List<PortConfig> told) {
     return published.stream()
         .flatMap(port -> told.stream().filter(each -> isBehind(each, port)).limit(1))
@@ -177,6 +211,16 @@ final class MeshTable {
       service.clearPorts().addAllPorts(open);
     }
     return older.build();
+  }
+
+  /// The update for a node that serves no routes.
+  static MeshUpdate withoutRoutes(MeshUpdate update) {
+    if (update.getServicesList().stream().allMatch(service -> service.getRoutesCount() == 0)) {
+      return update;
+    }
+    var plain = update.toBuilder();
+    plain.getServicesBuilderList().forEach(MeshService.Builder::clearRoutes);
+    return plain.build();
   }
 
   /// Whether the task is an endpoint, ready or draining.
@@ -242,7 +286,7 @@ final class MeshTable {
         update.addRemoved(id);
       } else {
         update.addServices(service);
-        endpoints += service.getEndpointsCount();
+        endpoints += service.getEndpointsCount() + service.getRoutesCount();
       }
     }
     unsent.clear();

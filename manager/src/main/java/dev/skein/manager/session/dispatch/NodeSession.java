@@ -18,6 +18,9 @@ final class NodeSession {
   /// The feature level of the node's program.
   int featureLevel;
 
+  /// Whether the node's mesh table has the routes.
+  boolean hasRoutes;
+
   private long sequence;
   private final Map<String, AssignedTask> updated = new LinkedHashMap<>();
   private final List<String> removed = new ArrayList<>();

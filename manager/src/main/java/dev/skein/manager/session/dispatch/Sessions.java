@@ -132,7 +132,8 @@ final class Sessions {
   }
 
   void sendMesh(NodeSession session, List<MeshUpdate> parts) {
-    for (var part : parts) {
+    for (var whole : parts) {
+      var part = session.hasRoutes ? whole : MeshTable.withoutRoutes(whole);
       send(
           session,
           DispatcherMessage.newBuilder().setMesh(MeshTable.atLevel(session.featureLevel, part)));

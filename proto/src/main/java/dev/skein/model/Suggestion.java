@@ -1,4 +1,4 @@
-package dev.skein.cli.framework;
+package dev.skein.model;
 
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,5 @@
-package dev.skein.cli.value;
+package dev.skein.model;
 
-import dev.skein.model.LetterCase;
 import java.math.BigDecimal;
 
 /// Parses and formats amounts of memory and CPUs.

@@ -1,0 +1,123 @@
+package dev.skein.cli.command.service;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.model.RouteText;
+import dev.skein.model.Routes;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Route;
+import java.util.HashSet;
+import java.util.Set;
+
+/// The options for a service's routes. Their JSON is written by hand, because protobuf's
+/// descriptors would add 0.4 s to the command.
+final class RouteFlags {
+  static final Flag ROUTE =
+      Flag.list(
+              "route",
+              "route",
+              "Serve a name over HTTPS: HOST[/PATH]:PORT, or host=,path=,port=; both also take"
+                  + " tls=acme|internal|passthrough|off, certificate=SECRET, strip-prefix,"
+                  + " allow-http, h2c, sticky[=COOKIE], max-body=SIZE, max-rate=N,"
+                  + " response-timeout=, idle-timeout=, allow=CIDR, basic-auth=SECRET, access-log")
+          .reading(RouteText::parse);
+
+  private RouteFlags() {}
+
+  /// Removes and adds routes. Each replaces the service's route with the same host and path.
+  static void apply(JsonObject spec, Arguments arguments) {
+    JsonArray routes = spec.get("Routes") instanceof JsonArray given ? given : new JsonArray();
+    arguments.remove(
+        "route-rm",
+        text -> {
+          int index = find(routes, address(text));
+          return index >= 0 && routes.remove(index) != null;
+        });
+    Set<String> added = new HashSet<>();
+    for (Route route : arguments.all(arguments.has("route") ? "route" : "route-add", Route.class)) {
+      String address = Routes.address(route);
+      if (!added.add(address)) {
+        throw new UsageException("route " + address + " is given twice");
+      }
+      int index = find(routes, address);
+      if (index < 0) {
+        routes.add(json(route));
+      } else {
+        routes.set(index, json(route));
+      }
+      spec.add("Routes", routes);
+    }
+  }
+
+  private static String address(String text) {
+    try {
+      return RouteText.address(text);
+    } catch (IllegalArgumentException e) {
+      throw UsageException.invalid(text, "--route-rm", e.getMessage());
+    }
+  }
+
+  /// The index of the route with this host and path, or -1.
+  private static int find(JsonArray routes, String address) {
+    for (int i = 0; i < routes.size(); i++) {
+      JsonObject route = routes.get(i).getAsJsonObject();
+      if (address.equals(address(route))) {
+        if (route.has("FromLabel")) {
+          throw new UsageException(
+              "route "
+                  + address
+                  + " comes from a label: change that with --label-add or --label-rm");
+        }
+        return i;
+      }
+    }
+    return -1;
+  }
+
+  /// The host and path of a route in the API's JSON.
+  static String address(JsonElement route) {
+    JsonObject fields = route.getAsJsonObject();
+    return fields.get("Host").getAsString()
+        + (fields.has("Path") ? fields.get("Path").getAsString() : "");
+  }
+
+  static JsonObject json(Route route) {
+    JsonObject json = new JsonObject();
+    json.addProperty("Host", route.getHost());
+    json.addProperty("Path", route.getPath());
+    json.addProperty("TargetPort", route.getTargetPort());
+    json.addProperty("StripPrefix", route.getStripPrefix());
+    json.addProperty("TLS", RouteText.name(route.getTls()));
+    json.addProperty("CertificateSecret", route.getCertificateSecret());
+    json.addProperty("AllowHTTP", route.getAllowHttp());
+    json.addProperty("H2C", route.getH2C());
+    json.addProperty("StickyCookie", route.getStickyCookie());
+    json.addProperty("MaxBodyBytes", route.getMaxBodyBytes());
+    json.addProperty("MaxRate", route.getMaxRate());
+    if (route.hasResponseTimeout()) {
+      json.addProperty("ResponseTimeout", Times.duration(route.getResponseTimeout()).toNanos());
+    }
+    if (route.hasIdleTimeout()) {
+      json.addProperty("IdleTimeout", Times.duration(route.getIdleTimeout()).toNanos());
+    }
+    json.add("Allow", Json.strings(route.getAllowList()));
+    json.addProperty("BasicAuthSecret", route.getBasicAuthSecret());
+    json.addProperty("AccessLog", route.getAccessLog());
+    return json;
+  }
+
+  static void show(JsonArray routes, PrettyFields sheet) {
+    sheet.section("Routes");
+    for (JsonElement each : routes) {
+      Route route = ProtoJson.fromAnswer(each.getAsJsonObject(), Route.getDefaultInstance());
+      sheet.item(RouteText.format(route) + (route.getFromLabel() ? " (from a label)" : ""));
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package dev.skein.cli.command.swarm;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Flag;
+import dev.skein.model.TextFile;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// The options for the cluster's routes. An empty value restores a default.
+final class RoutingFlags {
+  private RoutingFlags() {}
+
+  static List<Flag> all() {
+    return List.of(
+        Flag.uint("http-port", "Port of the routes' plain HTTP; 80 at first")
+            .reading(Flag::readPositive),
+        Flag.uint("https-port", "Port of the routes' HTTPS; 443 at first")
+            .reading(Flag::readPositive),
+        Flag.string(
+            "route-nodes",
+            "label",
+            "Only nodes with this label (KEY[=VALUE]) serve routes; '' for all"),
+        Flag.list(
+            "trusted-proxy",
+            "cidr",
+            "Proxies whose X-Forwarded-* headers are believed; replaces the list, '' for none"),
+        Flag.string("acme-directory", "url", "The ACME directory of the CA; '' for Let's Encrypt"),
+        Flag.string("acme-email", "address", "E-mail address of the account at the CA"),
+        Flag.of(
+            "acme-ca-root",
+            "file",
+            "Root certificate of a private CA's directory (PEM); '' for the system's",
+            RoutingFlags::read),
+        Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"));
+  }
+
+  private static String read(String file) {
+    try {
+      String text = file.isEmpty() ? "" : TextFile.read(Path.of(file));
+      if (!file.isEmpty() && !text.contains("-----BEGIN CERTIFICATE-----")) {
+        throw new IllegalArgumentException("the file holds no certificate in PEM format");
+      }
+      return text;
+    } catch (IOException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
+  }
+
+  /// Applies the options to the swarm's spec.
+  static void apply(JsonObject spec, Arguments arguments) {
+    arguments.copy("http-port", spec, "Routing.HTTPPort");
+    arguments.copy("https-port", spec, "Routing.HTTPSPort");
+    arguments.copy("route-nodes", spec, "Routing.NodeLabel");
+    if (arguments.has("trusted-proxy")) {
+      arguments.copy("trusted-proxy", spec, "Routing.TrustedProxies");
+      List<String> proxies =
+          Stream.of(String.join(",", arguments.texts("trusted-proxy")).split(","))
+              .map(String::strip)
+              .filter(each -> !each.isEmpty())
+              .toList();
+      spec.getAsJsonObject("Routing").add("TrustedProxies", Json.strings(proxies));
+    }
+    String directory = arguments.text("acme-directory");
+    if (directory != null
+        && spec.get("Routing") instanceof JsonObject routing
+        && routing.get("ACME") instanceof JsonObject acme
+        && !directory.equals(acme.has("Directory") ? acme.get("Directory").getAsString() : "")
+        && acme.remove("AgreeTerms") != null
+        && !arguments.has("acme-agree-terms")) {
+      arguments.warn(
+          "another CA has other terms: no certificate is ordered or renewed until you run"
+              + " \"skein swarm update --acme-agree-terms\"");
+    }
+    arguments.copy("acme-directory", spec, "Routing.ACME.Directory");
+    arguments.copy("acme-email", spec, "Routing.ACME.Email");
+    arguments.copy("acme-ca-root", spec, "Routing.ACME.CARoot");
+    arguments.copy("acme-agree-terms", spec, "Routing.ACME.AgreeTerms");
+  }
+}

@@ -1,0 +1,72 @@
+package dev.skein.manager.admission;
+
+import dev.skein.manager.fact.RoutePorts;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.RouteText;
+import dev.skein.model.UserText;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Makes routes of the labels `skein.route` and `skein.route.NAME`, for clients that know no
+/// routes.
+final class RouteLabels {
+  private static final String KEY = "skein.route";
+
+  private RouteLabels() {}
+
+  /// The spec with the routes of its labels, and with the ports for all its routes. A label that
+  /// made no route when it was set stays a mere label until it changes.
+  ///
+  /// @param level the cluster's feature level
+  /// @param before the default instance for a new service
+  static ServiceSpec applied(int level, ServiceSpec before, ServiceSpec spec, List<String> warnings)
+      throws Rejection {
+    var routes = new ArrayList<>(spec.getRoutesList());
+    routes.removeIf(Route::getFromLabel);
+    var keys =
+        spec.getLabelsMap().keySet().stream()
+            .filter(key -> key.equals(KEY) || key.startsWith(KEY + "."))
+            .sorted()
+            .toList();
+    for (var key : keys) {
+      var text = spec.getLabelsOrThrow(key);
+      var name = "label " + UserText.oneLine(key);
+      if (level < Feature.FEATURE_MACHINES_VALUE) {
+        warnings.add(name + " makes no route: update skein on all managers, then set it again");
+      } else if (text.equals(before.getLabelsMap().get(key)) && !isInForce(before, text)) {
+        warnings.add(name + " makes no route: if it should, remove it and add it again");
+      } else {
+        try {
+          routes.add(route(text));
+        } catch (IllegalArgumentException wrong) {
+          throw Rejection.invalid("%s: %s", name, String.valueOf(wrong.getMessage()));
+        }
+      }
+    }
+    return RoutePorts.assigned(before, spec.toBuilder().clearRoutes().addAllRoutes(routes).build());
+  }
+
+  /// As [#applied], for a spec that admission has yet to judge.
+  static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
+    try {
+      return applied(level, before, spec, new ArrayList<>());
+    } catch (Rejection wrongLabel) {
+      return spec;
+    }
+  }
+
+  private static boolean isInForce(ServiceSpec spec, String text) {
+    try {
+      return spec.getRoutesList().contains(route(text));
+    } catch (IllegalArgumentException noRoute) {
+      return false;
+    }
+  }
+
+  private static Route route(String text) {
+    return RouteText.parse(text).toBuilder().setFromLabel(true).build();
+  }
+}

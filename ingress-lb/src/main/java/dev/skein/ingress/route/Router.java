@@ -64,6 +64,11 @@ public final class Router<T> implements AutoCloseable {
     return config;
   }
 
+  /// Whether the address is one of the trusted proxies.
+  public boolean isTrusted(InetAddress peer) {
+    return proxies.contains(peer);
+  }
+
   /// Null if the connection must be closed. A client that names no host of ours sees no
   /// certificate.
   public @Nullable Hello<T> hello(

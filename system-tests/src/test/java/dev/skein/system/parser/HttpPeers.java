@@ -2,7 +2,7 @@ package dev.skein.system.parser;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.skein.ingress.proxy.SteppedMesh;
+import dev.skein.ingress.http.SteppedMesh;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

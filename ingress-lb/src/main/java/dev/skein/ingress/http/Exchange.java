@@ -1,0 +1,402 @@
+package dev.skein.ingress.http;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.skein.ingress.route.Decision;
+import dev.skein.ingress.route.Pages;
+import dev.skein.ingress.route.Visit;
+import dev.skein.proto.v1.Route;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.handler.codec.http.DefaultHttpResponse;
+import io.netty.handler.codec.http.DefaultLastHttpContent;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpRequestEncoder;
+import io.netty.handler.codec.http.HttpResponse;
+import io.netty.handler.codec.http.HttpResponseDecoder;
+import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.util.ReferenceCountUtil;
+import org.jspecify.annotations.Nullable;
+
+/// One request and its answer, or after an upgrade the bytes both ways.
+///
+/// The client is read only while none of its input waits, and a replica only while the client takes
+/// bytes.
+final class Exchange {
+  private enum State {
+    CONNECTING,
+    WAITING,
+    INTERIM,
+    SWITCHING,
+    ANSWERING,
+    UPGRADED,
+    ENDED
+  }
+
+  /// `CONNECT` stands for TLS that is passed through; no client may send that method.
+  final HttpRequest request;
+
+  final ClientSide client;
+  private final Connection connection;
+  private final HttpLoop loop;
+  private final long arrivedNanos;
+  private State state = State.CONNECTING;
+  private @Nullable Visit<Target> visit;
+  private @Nullable Dispatch dispatch;
+
+  /// Null until it is connected.
+  private @Nullable Link link;
+
+  private boolean repeatable;
+  private boolean reusable;
+  private boolean requestRead;
+  private boolean clientEnded;
+  private long movedNanos;
+  private long bytesIn;
+  private long bytesOut;
+  private int status;
+
+  Exchange(Connection connection, ClientSide client, HttpRequest request) {
+    this.connection = connection;
+    this.loop = connection.loop;
+    this.client = client;
+    this.request = request;
+    arrivedNanos = loop.now();
+  }
+
+  void start() {
+    repeatable = HttpRules.isRepeatable(request);
+    HttpRules.removeHopHeaders(request);
+    HttpRules.removeLookalikes(request);
+    var port = connection.port();
+    if (port == null) {
+      decided(loop.table.router.decide(request, connection.client, arrivedNanos));
+    } else {
+      HttpRules.addClient(request, connection.origin.client().getAddress());
+      sendTo(port);
+    }
+  }
+
+  private void decided(Decision<Target> decision) {
+    switch (decision) {
+      case Decision.Later<Target> later -> {
+        var _ = later.decision().thenAcceptAsync(this::decided, connection.socket::soon);
+      }
+      case Decision.Forward<Target> forward -> {
+        visit = forward.visit();
+        if (state != State.ENDED) {
+          sendTo(forward.visit().target());
+        }
+      }
+      case Decision.Answer<Target> answer -> {
+        visit = answer.visit();
+        int code = answer.status().code();
+        if (visit != null && code >= 400) {
+          visit.target().refused.increment();
+        } else if (code >= 400) {
+          loop.quota.refused("route");
+        }
+        answerItself(answer.status(), answer.response());
+      }
+    }
+  }
+
+  void sendTo(Target target) {
+    if (isTunnel()) {
+      target.connections.increment();
+      target.open.incrementAndGet();
+    } else {
+      target.requests.increment();
+      target.active.increment();
+    }
+    dispatch = new Dispatch(this, connection, target, visit == null ? null : visit.preferredTask());
+    dispatch.connect();
+  }
+
+  boolean isTunnel() {
+    return request.method().equals(HttpMethod.CONNECT);
+  }
+
+  boolean needsHttp2(Route route) {
+    // A port has no say, so it changes the protocol of no HTTP/1.1 client.
+    boolean grpc = (visit != null || !(client instanceof Http1Client)) && Pages.isGrpc(request);
+    return (grpc || route.getH2C()) && !isTunnel() && !HttpRules.isUpgrade(request);
+  }
+
+  /// Whether the client's input is past this request.
+  boolean isRequestRead() {
+    return requestRead;
+  }
+
+  void connected(Link to) {
+    link = to;
+    movedNanos = loop.now();
+    requireNonNull(dispatch).connected();
+    if (isTunnel()) {
+      state = State.UPGRADED;
+    } else {
+      state = State.WAITING;
+      to.begin(request, !HttpRules.hasBody(request));
+      if (requestRead && to.equals(link)) {
+        to.send(LastHttpContent.EMPTY_LAST_CONTENT);
+      }
+    }
+    advance();
+  }
+
+  /// Passes on as much of the client's input as belongs to this exchange and the replica takes.
+  void advance() {
+    var input = client.input();
+    while (link != null && !input.isEmpty() && link.isWritable()) {
+      var next = input.peek();
+      if (next instanceof ChannelInputShutdownEvent) {
+        endOfClient();
+        break;
+      }
+      if (requestRead && state != State.UPGRADED) {
+        break;
+      }
+      if (next instanceof HttpObject part
+          && (state == State.UPGRADED || part.decoderResult().isFailure())) {
+        fail(HttpResponseStatus.BAD_REQUEST);
+        return;
+      }
+      bytesIn += size(next);
+      long max = requireNonNull(dispatch).settings().route().getMaxBodyBytes();
+      if (max > 0 && bytesIn > max && state != State.UPGRADED) {
+        dispatch.target.refused.increment();
+        fail(HttpResponseStatus.REQUEST_ENTITY_TOO_LARGE);
+        return;
+      }
+      movedNanos = loop.now();
+      requestRead |= next instanceof LastHttpContent;
+      link.send(input.remove());
+    }
+    if (link != null) {
+      link.pace(client.isWritable());
+    }
+    client.pace(input.isEmpty());
+  }
+
+  /// Passes the end on: only the replica knows whether such a client has given up.
+  private void endOfClient() {
+    if (!requestRead && state != State.UPGRADED) {
+      fail(HttpResponseStatus.BAD_REQUEST);
+    } else if (!(link instanceof Http1Link direct)) {
+      client.abort(false);
+    } else if (!clientEnded) {
+      clientEnded = true;
+      direct.socket.shutdownOutput(this::closeIfBothEnded);
+    }
+  }
+
+  private void closeIfBothEnded() {
+    if (link instanceof Http1Link direct
+        && direct.socket.isOutputShutdown()
+        && connection.socket.isOutputShutdown()) {
+      connection.socket.closeNow();
+    }
+  }
+
+  /// Passes on the head of an answer.
+  ///
+  /// @param last whether it is known to have neither a body nor trailers
+  void answer(HttpResponse response, boolean last) {
+    boolean switches = response.status().equals(HttpResponseStatus.SWITCHING_PROTOCOLS);
+    if (state != State.WAITING
+        || !HttpRules.isValid(response)
+        || (switches && !HttpRules.isUpgrade(request))) {
+      broken();
+      return;
+    }
+    var used = requireNonNull(dispatch);
+    if (switches || !HttpRules.isInterim(response)) {
+      status = response.status().code();
+      used.target.answered(status);
+      used.target.latency.addNanos(loop.now() - arrivedNanos);
+    }
+    if (HttpRules.isInterim(response)) {
+      state = switches ? State.SWITCHING : State.INTERIM;
+      client.interim(response);
+      return;
+    }
+    state = State.ANSWERING;
+    // After an early answer, neither side knows whether the rest of the request will come.
+    reusable = requestRead && HttpRules.leavesLinkClean(request, response);
+    HttpRules.removeHopHeaders(response);
+    if (visit != null) {
+      visit.answering(response, requireNonNull(used.taskId()));
+    }
+    client.begin(response, last || HttpRules.hasNoBody(request, response));
+  }
+
+  /// Passes on and releases a part of the answer's body, or bytes after an upgrade.
+  void answerPart(Object part) {
+    movedNanos = loop.now();
+    if (state == (part instanceof ByteBuf ? State.UPGRADED : State.ANSWERING)) {
+      bytesOut += size(part);
+      client.send(part);
+      if (part instanceof LastHttpContent && state == State.ANSWERING) {
+        end(reusable && !clientEnded);
+        client.answered();
+      }
+      return;
+    }
+    ReferenceCountUtil.release(part);
+    if (state == State.INTERIM) {
+      state = State.WAITING;
+    } else if (state == State.SWITCHING
+        && link instanceof Http1Link from
+        && client instanceof Http1Client to) {
+      state = State.UPGRADED;
+      // Decoders last, because one that is removed passes on the bytes that it still has.
+      connection.socket.pipeline().remove(HttpResponseEncoder.class);
+      from.socket.pipeline().remove(HttpRequestEncoder.class);
+      from.socket.pipeline().remove(HttpResponseDecoder.class);
+      to.removeDecoder();
+    } else {
+      broken();
+    }
+  }
+
+  /// The replica will send no more.
+  void endOfReplica() {
+    if (state == State.UPGRADED) {
+      connection.socket.shutdownOutput(this::closeIfBothEnded);
+    } else {
+      broken();
+    }
+  }
+
+  /// Handles the failure of the link. Of the requests that were sent, only idempotent ones are
+  /// repeated.
+  void broken() {
+    if (state == State.CONNECTING) {
+      requireNonNull(dispatch).retry(true);
+    } else if (canRepeat()) {
+      // Only once: the request itself may be what ends replicas.
+      repeatable = false;
+      repeat();
+    } else {
+      fail(HttpResponseStatus.BAD_GATEWAY);
+    }
+  }
+
+  /// The replica is well, and says that it has not processed the request.
+  void declined() {
+    if (state == State.CONNECTING || canRepeat()) {
+      repeatable &= state == State.CONNECTING;
+      repeat();
+    } else if (state == State.WAITING && !(client instanceof Http1Client)) {
+      client.abort(true);
+    } else {
+      fail(HttpResponseStatus.BAD_GATEWAY);
+    }
+  }
+
+  private void repeat() {
+    state = State.CONNECTING;
+    link = null;
+    requireNonNull(dispatch).retry(false);
+  }
+
+  boolean canRepeat() {
+    return state == State.WAITING && repeatable && !clientEnded;
+  }
+
+  /// Enforces the time limits of a route.
+  void check(long nowNanos) {
+    if (link == null || dispatch == null || dispatch.target.port != 0) {
+      return;
+    }
+    long silent = nowNanos - movedNanos;
+    if (state == State.WAITING && (requestRead || !link.isWritable())) {
+      if (silent > dispatch.settings().responseNanos()) {
+        fail(HttpResponseStatus.GATEWAY_TIMEOUT);
+      }
+    } else if (state == State.WAITING && !Pages.isGrpc(request)) {
+      if (silent > loop.patienceNanos()) {
+        fail(HttpResponseStatus.REQUEST_TIMEOUT);
+      }
+    } else if (silent > dispatch.settings().idleNanos()) {
+      client.abort(false);
+    }
+  }
+
+  /// Answers with an error; breaks the exchange off if another answer has begun.
+  void fail(HttpResponseStatus error) {
+    if ((state == State.CONNECTING || state == State.WAITING) && !isTunnel()) {
+      answerItself(error, connection.error(error, request));
+    } else if (state != State.ENDED) {
+      client.abort(false);
+    }
+  }
+
+  private void answerItself(HttpResponseStatus counted, FullHttpResponse page) {
+    if (state == State.ENDED) {
+      page.release();
+      return;
+    }
+    if (!requestRead && LastHttpContent.EMPTY_LAST_CONTENT.equals(client.input().peek())) {
+      client.input().remove();
+      requestRead = true;
+    }
+    status = counted.code();
+    bytesOut = page.content().readableBytes();
+    var target = dispatch != null ? dispatch.target : visit != null ? visit.target() : null;
+    if (target != null) {
+      target.answered(status);
+    }
+    end(false);
+    client.begin(
+        new DefaultHttpResponse(page.protocolVersion(), page.status(), page.headers()),
+        bytesOut == 0 || request.method().equals(HttpMethod.HEAD));
+    client.send(new DefaultLastHttpContent(page.content()));
+    client.answered();
+  }
+
+  /// Cancels the request, unless it has ended.
+  void cancel() {
+    end(false);
+  }
+
+  private void end(boolean keepLink) {
+    if (state == State.ENDED) {
+      return;
+    }
+    state = State.ENDED;
+    link = null;
+    connection.used();
+    if (visit != null && visit.route().getAccessLog()) {
+      var task = dispatch == null ? null : dispatch.taskId();
+      loop.table.listener.accessLog(
+          visit.logLine(loop.table.clock.instant(), status, bytesOut, task, loop.now()));
+    }
+    if (dispatch == null) {
+      return;
+    }
+    dispatch.end(keepLink);
+    var target = dispatch.target;
+    if (isTunnel()) {
+      target.open.decrementAndGet();
+    } else {
+      target.active.decrement();
+    }
+    // A port counts at its clients' sockets.
+    if (target.port == 0) {
+      target.bytesFromClients.add(bytesIn);
+      target.bytesToClients.add(bytesOut);
+    }
+  }
+
+  private static int size(Object part) {
+    return (part instanceof HttpContent content ? content.content() : (ByteBuf) part)
+        .readableBytes();
+  }
+}

@@ -1,0 +1,124 @@
+package dev.skein.ingress.http;
+
+import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.socket.StreamServer;
+import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.ProxyUpdate;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.epoll.EpollIoHandler;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+
+/// Serves routes and ports with `app=http` on sockets that others have bound. Thread-safe; don't
+/// call it from its listener.
+public final class HttpProxy implements AutoCloseable {
+  private static final long SHUTDOWN_SECONDS_MAX = 2;
+
+  /// Gets calls on event loops and in [#apply], and must not block.
+  public interface Listener {
+    /// A draining task has no request left. Called once for each drain.
+    void drained(String taskId);
+
+    /// A first request waits at a route or port of the service that has no replica.
+    void waiting(String serviceId);
+
+    /// A request to a route with an access log has ended. The line has no line end.
+    void accessLog(String line);
+  }
+
+  private final Table table;
+  private final Quota quota;
+  private final MultiThreadIoEventLoopGroup group;
+  private final List<HttpLoop> loops = new ArrayList<>();
+
+  /// Confined to the first loop.
+  private final List<Door> doors = new ArrayList<>();
+
+  /// Starts the event loops.
+  ///
+  /// @param clock for the access log
+  /// @param nanoTime a monotonic clock in nanoseconds
+  public HttpProxy(
+      MeshConfig config, InstantSource clock, LongSupplier nanoTime, Listener listener) {
+    table = new Table(config, clock, listener);
+    quota = new Quota(config.descriptorsMax());
+    group =
+        new MultiThreadIoEventLoopGroup(
+            config.eventLoopThreads(),
+            new DefaultThreadFactory("skein-http", true),
+            EpollIoHandler.newFactory());
+    for (int i = 0; i < config.eventLoopThreads(); i++) {
+      loops.add(new HttpLoop(group.next(), nanoTime, table, quota));
+    }
+  }
+
+  /// Returns when the change is in force for all further requests, and each event loop has
+  /// shown that it is alive.
+  public void apply(ProxyUpdate update) {
+    table.apply(update);
+    loops.forEach(loop -> loop.io.submit(() -> {}).awaitUninterruptibly());
+  }
+
+  /// Takes over a listening socket. Its port and the table say what it serves.
+  public void listen(int descriptor) throws IOException {
+    var door = new Door(StreamServer.adopt(descriptor), loops);
+    onFirstLoop(
+        () -> {
+          doors.add(door);
+          door.open();
+        });
+  }
+
+  /// Closes the socket at this address. Its clients move on as in [#retire].
+  public void stopListening(InetSocketAddress address) {
+    closeDoors(door -> door.isAt(address));
+  }
+
+  public ProxyStats stats() {
+    return quota.stats().addAllCounters(table.counters()).build();
+  }
+
+  /// Accepts nothing more, and lets the clients move on without losing a request.
+  ///
+  /// @return completes when the last connection has ended
+  public CompletableFuture<Void> retire() {
+    closeDoors(_ -> true);
+    return quota.whenUnused();
+  }
+
+  /// Resets all connections. Idempotent.
+  @Override
+  public synchronized void close() {
+    if (!group.isShuttingDown()) {
+      closeDoors(_ -> true);
+      loops.forEach(loop -> loop.io.submit(loop::release).awaitUninterruptibly());
+      group.shutdownGracefully(0, SHUTDOWN_SECONDS_MAX, TimeUnit.SECONDS).awaitUninterruptibly();
+      table.router.close();
+    }
+  }
+
+  /// At most one for each event loop when no connection is open.
+  long buffersInUse() {
+    return loops.stream().mapToLong(HttpLoop::buffersInUse).sum();
+  }
+
+  private void closeDoors(Predicate<Door> which) {
+    onFirstLoop(
+        () -> {
+          doors.stream().filter(which).forEach(Door::close);
+          doors.removeIf(Door::isClosed);
+        });
+  }
+
+  private void onFirstLoop(Runnable task) {
+    CompletableFuture.runAsync(task, loops.getFirst().io).join();
+  }
+}

@@ -13,16 +13,7 @@ final class ClientRates {
   static final int BUCKETS_MAX = 50_000;
   private static final long SECOND = 1_000_000_000;
 
-  /// Comparable, so that addresses that are chosen to collide don't slow the map.
-  private record Key(String scope, String network) implements Comparable<Key> {
-    @Override
-    public int compareTo(Key other) {
-      int order = network.compareTo(other.network);
-      return order != 0 ? order : scope.compareTo(other.scope);
-    }
-  }
-
-  private final LinkedHashMap<Key, Long> fullAt = new LinkedHashMap<>(16, 0.75f, true);
+  private final LinkedHashMap<String, Long> fullAt = new LinkedHashMap<>(16, 0.75f, true);
 
   /// Takes `tokens` if the bucket has at least one. With 0 it only looks.
   synchronized boolean take(
@@ -42,8 +33,8 @@ final class ClientRates {
     return true;
   }
 
-  private static Key key(String scope, InetAddress client) {
+  private static String key(String scope, InetAddress client) {
     int bytes = client instanceof Inet6Address ? 8 : 4;
-    return new Key(scope, HexFormat.of().formatHex(client.getAddress(), 0, bytes));
+    return HexFormat.of().formatHex(client.getAddress(), 0, bytes) + " " + scope;
   }
 }

@@ -127,7 +127,7 @@ abstract class ScaleStory {
       assertThat(load.failures()).isEmpty();
     }
     assertThat(cli.ok("service", "autoscale", "web"))
-        .contains("1 to 3 tasks, 2 connections per second each");
+        .contains("1 to 3 tasks, 2 requests or connections per second each");
     assertThat(cli.fails("service", "update", "--replicas", "2", "web"))
         .contains("service web is scaled by itself between 1 and 3 replicas");
     Await.soon("one replica is left", () -> assertThat(replicas()).isEqualTo("1/1"));

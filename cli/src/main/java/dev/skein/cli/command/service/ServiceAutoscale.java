@@ -42,13 +42,13 @@ final class ServiceAutoscale {
             Flag.of(
                 "target-connections",
                 "decimal",
-                "Open connections for each task, counted by the mesh",
+                "Open connections for each task; at routes, requests under way",
                 ServiceAutoscale::readTarget),
             Flag.of(
                 "target-rps",
                 "decimal",
-                "Connections per second for each task; the mesh does not see requests inside of"
-                    + " connections",
+                "Requests per second for each task at routes and at ports with app=http; at other"
+                    + " ports, new connections",
                 ServiceAutoscale::readTarget),
             Flag.duration("scale-down-delay", "Time of low load before scaling down")
                 .byDefault("5m"),
@@ -111,7 +111,7 @@ final class ServiceAutoscale {
             .formatted(Json.number(autoscale, "Min", 1), Json.number(autoscale, "Max", 0))
         + target(autoscale, "TargetCPU", "% of CPU each")
         + target(autoscale, "TargetConnections", " open connections each")
-        + target(autoscale, "TargetRPS", " connections per second each")
+        + target(autoscale, "TargetRPS", " requests or connections per second each")
         + (last.isEmpty() ? "" : "\nlast " + last);
   }
 

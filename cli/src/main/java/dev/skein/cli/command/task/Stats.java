@@ -44,7 +44,7 @@ public final class Stats {
       "{{.Name}}\t{{.Tasks}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.NetIO}}\t{{.BlockIO}}";
   private static final String SERVICES =
       "{{.Name}}\t{{.Tasks}}\t{{.CPUs}}\t{{.Memory}}\t{{.Connections}}\t{{.ConnectionRate}}"
-          + "\t{{.NetIO}}";
+          + "\t{{.NetIO}}\t{{.RequestRate}}";
 
   private Stats() {}
 
@@ -225,10 +225,14 @@ public final class Stats {
             "NetIO",
             NET_IO,
             ofMesh(sum -> pair(sum.getReceivedBytesPerSecond(), sum.getSentBytesPerSecond())))
+        .field(
+            "RequestRate",
+            "REQUESTS PER SECOND",
+            ofMesh(traffic -> decimal(traffic.getRequestsPerSecond())))
         .addAll(answer.getServicesList());
   }
 
-  /// A cell that needs a published port.
+  /// A cell that needs a published port, or a route that has had a request.
   private static Function<ServiceSample, String> ofMesh(Function<ServiceTraffic, String> cell) {
     return service -> service.hasTraffic() ? cell.apply(service.getTraffic()) : UNKNOWN;
   }

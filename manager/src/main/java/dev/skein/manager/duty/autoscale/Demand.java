@@ -5,6 +5,7 @@ import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -17,8 +18,8 @@ import java.util.Map;
 /// @param measured number of running replicas with known CPU usage
 /// @param cpu CPU usage of the measured replicas, added up; each in percent of what a replica is
 ///     given
-/// @param connections open connections through all meshes, including waiting ones
-/// @param connectionsPerSecond connections that all meshes accept per second
+/// @param connections open connections and routes' requests in all meshes, including waiting ones
+/// @param perSecond requests per second, and connections in which no mesh counts requests
 /// @param waiting whether a client waits for a first replica
 /// @param complete whether every ready node's mesh is included
 record Demand(
@@ -26,7 +27,7 @@ record Demand(
     int measured,
     double cpu,
     double connections,
-    double connectionsPerSecond,
+    double perSecond,
     boolean waiting,
     boolean complete) {
   private static final long ONE_CPU = 1_000_000_000;
@@ -56,9 +57,15 @@ record Demand(
         measured,
         cpu,
         traffic == null ? 0 : traffic.getOpen(),
-        traffic == null ? 0 : traffic.getConnectionsPerSecond(),
+        traffic == null ? 0 : perSecond(traffic),
         wanted || (traffic != null && traffic.getWaiting() > 0),
         isComplete(state, fresh));
+  }
+
+  /// An older node counts no requests, so all of its connections count.
+  static double perSecond(ServiceTraffic traffic) {
+    return traffic.getRequestsPerSecond()
+        + Math.max(0, traffic.getConnectionsPerSecond() - traffic.getHttpConnectionsPerSecond());
   }
 
   private static long nanoCpus(Task task, Map<String, NodeStats> fresh) {
@@ -96,6 +103,6 @@ record Demand(
 
   /// Whether clients use the service or wait for it.
   boolean isUsed() {
-    return waiting || connections > 0 || connectionsPerSecond > 0;
+    return waiting || connections > 0 || perSecond > 0;
   }
 }

@@ -70,11 +70,11 @@ record Recommendation(long replicas, String why) {
                 .formatted(number(demand.connections()), number(spec.getTargetConnections())));
       }
       return new Load(
-          demand.connectionsPerSecond(),
+          demand.perSecond(),
           0,
           spec.getTargetRps(),
-          "%s connections per second, %s wanted for each replica"
-              .formatted(number(demand.connectionsPerSecond()), number(spec.getTargetRps())));
+          "%s requests or connections per second, %s wanted for each replica"
+              .formatted(number(demand.perSecond()), number(spec.getTargetRps())));
     }
 
     /// The number of replicas for this load. Replicas not measured count as idle when scaling up,

@@ -157,6 +157,9 @@ public final class StatsView {
               .setWaiting(sum.getWaiting() + traffic.getWaiting())
               .setConnectionsPerSecond(
                   sum.getConnectionsPerSecond() + traffic.getConnectionsPerSecond())
+              .setHttpConnectionsPerSecond(
+                  sum.getHttpConnectionsPerSecond() + traffic.getHttpConnectionsPerSecond())
+              .setRequestsPerSecond(sum.getRequestsPerSecond() + traffic.getRequestsPerSecond())
               .setReceivedBytesPerSecond(
                   sum.getReceivedBytesPerSecond() + traffic.getReceivedBytesPerSecond())
               .setSentBytesPerSecond(sum.getSentBytesPerSecond() + traffic.getSentBytesPerSecond());

@@ -57,17 +57,22 @@ record UsageIntake(Intake intake) {
         .build();
   }
 
-  private ServiceTraffic traffic(ServiceTraffic told) {
-    var rate = told.getConnectionsPerSecond();
-    if (!(rate >= 0 && rate <= Intake.AMOUNT)) {
-      intake.remark("%s connections per second", rate);
-      rate = 0;
+  private double rate(String what, double told) {
+    if (!(told >= 0 && told <= Intake.AMOUNT)) {
+      intake.remark("%s %s per second", told, what);
+      return 0;
     }
+    return told;
+  }
+
+  private ServiceTraffic traffic(ServiceTraffic told) {
     return ServiceTraffic.newBuilder()
         .setServiceId(told.getServiceId())
         .setOpen(intake.amount("connections", told.getOpen()))
         .setWaiting(intake.amount("waiting connections", told.getWaiting()))
-        .setConnectionsPerSecond(rate)
+        .setConnectionsPerSecond(rate("connections", told.getConnectionsPerSecond()))
+        .setHttpConnectionsPerSecond(rate("connections", told.getHttpConnectionsPerSecond()))
+        .setRequestsPerSecond(rate("requests", told.getRequestsPerSecond()))
         .setReceivedBytesPerSecond(
             intake.amount("bytes received", told.getReceivedBytesPerSecond()))
         .setSentBytesPerSecond(intake.amount("bytes sent", told.getSentBytesPerSecond()))

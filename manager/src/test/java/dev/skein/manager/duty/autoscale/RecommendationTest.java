@@ -3,6 +3,10 @@ package dev.skein.manager.duty.autoscale;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.proto.v1.Autoscale;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.ClusterState;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class RecommendationTest {
@@ -88,5 +92,22 @@ class RecommendationTest {
     assertThat(recommendation).isNotNull();
     assertThat(recommendation == null ? "" : recommendation.why())
         .isEqualTo("45 connections open, 10 wanted for each replica");
+  }
+
+  @Test
+  void requestsReplaceTheirConnectionsAndAnOlderNodesConnectionsCount() {
+    var older = NodeStats.newBuilder();
+    older.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(7);
+    var newer = NodeStats.newBuilder();
+    var web = newer.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(5);
+    web.setHttpConnectionsPerSecond(2).setRequestsPerSecond(300);
+    var reports = Map.of("n1", older.build(), "n2", newer.build());
+    var service = Service.newBuilder().setId("web").build();
+
+    var demand = Demand.of(ClusterState.empty(), service, reports, false);
+
+    assertThat(demand.perSecond()).isEqualTo(7 + 3 + 300);
+    var spec = Autoscale.newBuilder().setMin(0).setMax(9).setTargetRps(100).build();
+    assertThat(recommended(spec, 2, demand)).isEqualTo(4);
   }
 }

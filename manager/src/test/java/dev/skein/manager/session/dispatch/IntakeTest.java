@@ -195,6 +195,8 @@ final class IntakeTest {
                 ServiceTraffic.newBuilder()
                     .setServiceId("web")
                     .setOpen(-1)
+                    .setRequestsPerSecond(Double.POSITIVE_INFINITY)
+                    .setHttpConnectionsPerSecond(-1)
                     .setConnectionsPerSecond(Double.NaN))
             .addServices(ServiceTraffic.newBuilder().setServiceId("web").setOpen(9))
             .addServices(ServiceTraffic.newBuilder().setServiceId("none").setOpen(9))

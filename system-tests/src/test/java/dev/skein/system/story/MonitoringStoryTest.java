@@ -42,6 +42,9 @@ final class MonitoringStoryTest {
   /// Series that need root; [MeshStoryTest] has them.
   private static final Pattern OF_ROOT = Pattern.compile("skein_task_(network|memory_limit)");
 
+  /// The story has no route.
+  private static final Pattern ABSENT = Pattern.compile(OF_ROOT + "|skein_route_");
+
   @Test
   void everyAlertFiresOnItsTroubleAndOnlyThen() throws Exception {
     var cases = Path.of("src/test/resources/alerts-test.yml");
@@ -152,7 +155,7 @@ final class MonitoringStoryTest {
     var documented = names(Files.readString(DOCS.resolve("monitoring.md")));
     assertThat(documented)
         .containsAll(names(Files.readString(RULES) + Files.readString(DASHBOARD)));
-    documented.removeIf(OF_ROOT.asPredicate());
+    documented.removeIf(ABSENT.asPredicate());
     Await.soon(
         "the daemons serve the documented metrics",
         () -> {
@@ -180,7 +183,7 @@ final class MonitoringStoryTest {
                 .replace("$job", "skein")
                 .replace("$service", "web")
                 .replace("$__rate_interval", "5m");
-        if (OF_ROOT.matcher(expression).find()) {
+        if (ABSENT.matcher(expression).find()) {
           assertThat(prometheus.query(expression)).isEmpty();
         } else {
           await(prometheus, expression);

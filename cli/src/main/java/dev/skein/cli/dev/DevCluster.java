@@ -126,10 +126,16 @@ public final class DevCluster {
   enum Layout {
     /// They use its network and disk.
     SHARED,
+    /// As `SHARED`, with a [Gateway] for the routes.
+    ROUTED,
     /// Each has its own, see [Isolation], and nothing leads out.
     SEALED,
     /// Each has its own, with an [Uplink] and a [Gateway].
-    CONNECTED
+    CONNECTED;
+
+    boolean isolates() {
+      return this == SEALED || this == CONNECTED;
+    }
   }
 
   /// Prepares a node whose network exists and whose daemon does not run yet.
@@ -161,7 +167,7 @@ public final class DevCluster {
     }
     Files.createDirectories(root);
     var nodes = new ArrayList<DevNode>();
-    var network = layout == Layout.SHARED ? freeNetwork() : isolate(layout);
+    var network = layout.isolates() ? isolate(layout) : freeNetwork();
     for (var i = 1; i <= managers + workers; i++) {
       var name = i <= managers ? "m" + i : "w" + (i - managers);
       nodes.add(new DevNode(name, network + i, root.resolve(name)));
@@ -218,7 +224,7 @@ public final class DevCluster {
       throws IOException {
     for (var node : nodes) {
       node.create(Map.of());
-      if (layout != Layout.SHARED) {
+      if (layout.isolates()) {
         // Applications keep their volumes on the disk; experiments only fill it.
         var disk = layout == Layout.CONNECTED ? "20G" : "1G";
         Isolation.of(root).add(node, network + Isolation.ROUTER, disk);
@@ -226,21 +232,21 @@ public final class DevCluster {
       node.create(setup.prepare(node));
       start(node);
     }
-    startGateway(nodes.getFirst());
+    if (layout == Layout.ROUTED || layout == Layout.CONNECTED) {
+      startGateway(nodes.getFirst());
+    }
     for (var node : nodes) {
       awaitAnswer(node);
     }
   }
 
-  /// Starts the gateway if the cluster needs one that does not run.
+  /// Starts the gateway unless it runs.
   private void startGateway(DevNode node) throws IOException {
-    if (new Uplink(root).exists()) {
-      Gateway.start(root, node.ownEnvironment());
-      await(
-          START_SECONDS,
-          "the gateway does not start; its log is below " + root,
-          () -> Gateway.isReady(root));
-    }
+    Gateway.start(root, node.ownEnvironment());
+    await(
+        START_SECONDS,
+        "the gateway does not start; its log is below " + root,
+        () -> Gateway.isReady(root));
   }
 
   private static JsonObject addresses(DevNode node) {
@@ -283,7 +289,9 @@ public final class DevCluster {
     if (node.process().isEmpty()) {
       start(node);
     }
-    startGateway(node);
+    if (Gateway.exists(root)) {
+      startGateway(node);
+    }
     awaitAnswer(node);
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.cli.dev;
 
 import com.google.gson.JsonObject;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.daemon.DaemonCommand;
 import dev.skein.cli.dev.DevCluster.Layout;
@@ -16,6 +17,8 @@ import dev.skein.cli.framework.CommandProvider;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,6 +37,8 @@ public final class DevCommands implements CommandProvider {
 
   private static final long MANAGERS_DEFAULT = 3;
   private static final long WORKERS_DEFAULT = 2;
+  private static final int OTHER_HTTP_PORT = 8880;
+  private static final int OTHER_HTTPS_PORT = 8443;
 
   @Override
   public String name() {
@@ -108,13 +113,16 @@ public final class DevCommands implements CommandProvider {
                 throw new UsageException("--image needs --demo");
               }
               var options = daemonOptions(arguments.positional());
-              var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.SHARED;
-              cluster.up(
-                  managers,
-                  workers,
-                  layout,
-                  new JsonObject(),
-                  node -> prepare(context, node, options));
+              var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.ROUTED;
+              var routing = RoutingConfig.newBuilder();
+              try (var ports = new RoutePorts()) {
+                routing.setHttpPort(ports.choose(Routes.HTTP_PORT, OTHER_HTTP_PORT));
+                routing.setHttpsPort(ports.choose(Routes.HTTPS_PORT, OTHER_HTTPS_PORT));
+                var spec = new JsonObject();
+                spec.add("Routing", ProtoJson.toJson(routing.build()));
+                cluster.up(
+                    managers, workers, layout, spec, node -> prepare(context, node, options));
+              }
               show(context, cluster);
               if (layout == Layout.CONNECTED) {
                 warnOfObstacles(context, cluster);
@@ -122,6 +130,9 @@ public final class DevCommands implements CommandProvider {
               if (arguments.is("demo")) {
                 new DevDemo(context, cluster).run(arguments.text("image"));
               }
+              context.println(
+                  "Routes answer at:     https://NAME.localhost:%d and http://NAME.localhost:%d"
+                      .formatted(routing.getHttpsPort(), routing.getHttpPort()));
               tellHowToUse(context, cluster);
               return ExitCode.SUCCESS;
             });
@@ -226,7 +237,7 @@ public final class DevCommands implements CommandProvider {
         rows.addFirst("PORT\tSERVICE\tSTATE");
         context.out().print("\n" + Table.align(rows));
       }
-    } else if (new Uplink(cluster.root()).exists()) {
+    } else if (Gateway.exists(cluster.root())) {
       context.warn(
           "no port answers on localhost, because the gateway has ended: skein dev start m1");
     }

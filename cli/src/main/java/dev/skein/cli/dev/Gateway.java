@@ -10,6 +10,8 @@ import dev.skein.cli.dev.Relay.Targets;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.net.Namespace;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Service;
@@ -29,11 +31,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The process that joins the loopback networks of an isolated cluster and its host. Published
 /// ports answer on the host's localhost, and the name servers and proxies on the host's loopback
 /// answer on each node's. It also keeps the rules of the [Uplink] in place.
+///
+/// The ports of the routes answer on localhost too. Without isolation they are its only job.
 @RealTime
 public final class Gateway {
 
@@ -52,6 +57,7 @@ public final class Gateway {
   private final Path root;
   private final Map<Route, Closeable> open = new HashMap<>();
   private final Semaphore changes = new Semaphore(0);
+  private final RoutePorts routePorts = new RoutePorts();
   private List<Published> published = List.of();
   private List<String> shown = List.of();
   private volatile @Nullable DevNode answering;
@@ -88,6 +94,11 @@ public final class Gateway {
             environment);
   }
 
+  /// Whether the cluster has a gateway, running or not.
+  static boolean exists(Path root) {
+    return Files.isDirectory(process(root).directory());
+  }
+
   static void remove(Path root) throws IOException {
     process(root).remove();
   }
@@ -111,7 +122,7 @@ public final class Gateway {
     var gateway = new Gateway(Path.of(words[0]));
     gateway.show(List.of(), gateway.openRoutes());
     Thread.startVirtualThread(gateway::watchServices);
-    while (new Uplink(gateway.root).exists()) {
+    while (exists(gateway.root)) {
       try {
         gateway.round();
       } catch (IOException e) {
@@ -125,10 +136,14 @@ public final class Gateway {
   private void round() throws IOException {
     readServices();
     show(published, openRoutes());
-    if (System.nanoTime() - repairedAt > REPAIR.toNanos()) {
+    if (isIsolated() && System.nanoTime() - repairedAt > REPAIR.toNanos()) {
       repairedAt = System.nanoTime();
       new Uplink(root).repair();
     }
+  }
+
+  private boolean isIsolated() {
+    return new Uplink(root).exists();
   }
 
   private List<DevNode> runningNodes() throws IOException {
@@ -168,14 +183,28 @@ public final class Gateway {
   private void readServices() throws IOException {
     for (var node : runningNodes()) {
       try (var client = node.client()) {
+        var swarm = new TypedClient(client).get("/swarm", Cluster.getDefaultInstance());
+        var routing = swarm.getSpec().getRouting();
+        var forRoutes =
+            Stream.of(Routes.httpPort(routing), Routes.httpsPort(routing))
+                .map(port -> PortConfig.newBuilder().setPublishedPort(port).build())
+                .toList();
+        forRoutes.forEach(port -> routePorts.keep(port.getPublishedPort()));
         var found = new ArrayList<Published>();
         new TypedClient(client)
             .each(
                 "/services",
                 Service.getDefaultInstance(),
                 service -> {
-                  for (var port : service.getEndpoint().getPortsList()) {
-                    found.add(new Published(service.getSpec().getName(), port));
+                  var name = service.getSpec().getName();
+                  if (isIsolated()) {
+                    service
+                        .getEndpoint()
+                        .getPortsList()
+                        .forEach(port -> found.add(new Published(name, port)));
+                  }
+                  if (service.getSpec().getRoutesCount() > 0) {
+                    forRoutes.forEach(port -> found.add(new Published(name, port)));
                   }
                 });
         published = found;
@@ -189,7 +218,7 @@ public final class Gateway {
 
   /// Opens the routes that are due, closes the others, and returns why some can't be opened.
   private Map<Route, String> openRoutes() throws IOException {
-    var wanted = hostServices();
+    var wanted = isIsolated() ? hostServices() : new HashSet<Route>();
     published.forEach(each -> wanted.addAll(routes(each.port)));
     for (var route : List.copyOf(open.keySet())) {
       if (!wanted.contains(route)) {

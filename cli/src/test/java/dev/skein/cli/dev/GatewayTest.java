@@ -90,4 +90,25 @@ class GatewayTest {
             new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 3128),
             new InetSocketAddress(InetAddress.ofLiteral("::1"), 80));
   }
+
+  @Test
+  void portsForRoutesAvoidServersAndOtherClustersButStayOpenToServers() throws IOException {
+    try (var server = new ServerSocket(0, 1, SERVER);
+        var gateway = new RoutePorts();
+        var other = new RoutePorts()) {
+      var taken = server.getLocalPort();
+      int chosen;
+      try (var starting = new RoutePorts()) {
+        chosen = starting.choose(taken, taken);
+        assertThat(chosen).isGreaterThan(taken);
+        assertThat(other.choose(chosen, chosen)).isGreaterThan(chosen);
+        gateway.keep(chosen);
+      }
+
+      assertThat(other.choose(chosen, chosen)).isGreaterThan(chosen);
+      try (var listener = new ServerSocket(chosen, 1, InetAddress.ofLiteral("127.77.255.254"))) {
+        assertThat(listener.isBound()).isTrue();
+      }
+    }
+  }
 }

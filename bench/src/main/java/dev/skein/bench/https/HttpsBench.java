@@ -1,0 +1,178 @@
+package dev.skein.bench.https;
+
+import dev.skein.bench.Figures;
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
+import dev.skein.model.LetterCase;
+import java.io.IOException;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/// Compares a real daemon's HTTP proxy with HAProxy, nginx, Caddy and Traefik, and measures it with
+/// many routes and many idle connections. `bench/run` gives it a network namespace.
+///
+/// Arguments: parts (all), peers (all), rounds (5), seconds for each measurement (2), seconds of
+/// load that warm Skein up (30, which is also the most).
+@RealTime
+public final class HttpsBench {
+  private static final List<String> PARTS =
+      List.of("plain", "tls", "h2", "handshake", "bulk", "routes", "change", "idle");
+  private static final int WARM_UP_SECONDS_MAX = 30;
+  private static final int IDLE_CONNECTIONS = 10_000;
+  private static final int IDLE_FROM_EACH_ADDRESS = 50;
+  private static final int IDLE_WARM_UP_SECONDS = 5;
+
+  private final List<String> parts;
+  private final List<String> peers;
+  private final int rounds;
+  private final int seconds;
+  private final int warmUp;
+  private boolean failed;
+
+  private HttpsBench(String[] args) {
+    parts = choose(args, 0, PARTS);
+    peers = choose(args, 1, List.of("haproxy", "nginx", "caddy", "traefik"));
+    rounds = args.length > 2 ? Integer.parseInt(args[2]) : 5;
+    seconds = args.length > 3 ? Integer.parseInt(args[3]) : 2;
+    warmUp = args.length > 4 ? Integer.parseInt(args[4]) : WARM_UP_SECONDS_MAX;
+  }
+
+  private static List<String> choose(String[] args, int position, List<String> all) {
+    if (args.length <= position || args[position].equals("all")) {
+      return all;
+    }
+    var chosen = List.of(args[position].split(","));
+    if (!all.containsAll(chosen)) {
+      throw new IllegalArgumentException(chosen + " is not `all` or some of " + all);
+    }
+    return chosen;
+  }
+
+  /// Runs the chosen parts. The exit code is 1 if a request failed.
+  public static void main(String[] args) throws IOException {
+    var bench = new HttpsBench(args);
+    Figures.machine();
+    Namespace.HOST.ip(List.of("link set lo up"));
+    // A connection for each request would otherwise use up the local ports.
+    Namespace.HOST.sysctl("net.ipv4.tcp_max_tw_buckets", "1000");
+    bench.rates();
+    if (bench.parts.contains("change")) {
+      try (var site = new Site(3)) {
+        site.startSkein(Site.ALL_PROCESSORS);
+        var routes = new ManyRoutes(site);
+        routes.timeChanges(false);
+        routes.timeChanges(true);
+      }
+    }
+    if (bench.parts.contains("idle")) {
+      idle(Load.PLAIN);
+      idle(Load.TLS);
+    }
+    System.exit(bench.failed ? 1 : 0);
+  }
+
+  private void rates() throws IOException {
+    var withRoutes = parts.contains("routes") ? List.of(Load.TLS, Load.HANDSHAKE) : List.of();
+    var loads =
+        Stream.of(Load.values())
+            .filter(
+                load -> withRoutes.contains(load) || parts.contains(LetterCase.lower(load.name())))
+            .toList();
+    if (loads.isEmpty()) {
+      return;
+    }
+    try (var site = new Site(1)) {
+      var proxies = start(site);
+      var skein = proxies.getFirst();
+      if (loads.contains(Load.HANDSHAKE)) {
+        Load.HANDSHAKE.measure(site, Site.WITNESS, 1);
+      }
+      int each = Math.max(1, Math.min(warmUp, WARM_UP_SECONDS_MAX) / loads.size());
+      loads.forEach(load -> compare(site, load, List.of(skein), 1, each));
+      var results = new ArrayList<Comparison>();
+      for (var load : loads) {
+        compare(site, load, proxies, rounds, seconds)
+            .map(Comparison::print)
+            .ifPresent(results::add);
+      }
+      proxies.forEach(proxy -> printMemory(proxy.name() + " after load", proxy));
+      if (!withRoutes.isEmpty()) {
+        var _ = new ManyRoutes(site);
+        var pair = proxies.stream().limit(2).toList();
+        results.removeIf(result -> !withRoutes.contains(result.load()));
+        for (var before : results) {
+          compare(site, before.load(), pair, rounds, seconds)
+              .ifPresent(after -> after.printAgainst(before));
+        }
+        printMemory("skein with 5,000 routes", skein);
+      }
+    }
+  }
+
+  /// Empty if a request fails.
+  private Optional<Comparison> compare(
+      Site site, Load load, List<Proxy> proxies, int rounds, int seconds) {
+    try {
+      return Optional.of(Comparison.of(site, load, proxies, rounds, seconds));
+    } catch (IOException e) {
+      failed = true;
+      Figures.print(load.name(), "FAILED: " + e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  /// Starts Skein's proxy, which is the first of the result, and the peers.
+  private List<Proxy> start(Site site) throws IOException {
+    var proxies = new ArrayList<>(List.of(site.startSkein(Site.PROXY_PROCESSOR)));
+    for (var peer : peers) {
+      if (Programs.find(peer).isPresent()) {
+        proxies.add(site.start(peer));
+      } else {
+        Figures.print(peer, "skipped: it is not in PATH");
+      }
+    }
+    if (proxies.size() == 1) {
+      throw new IOException("there is no peer to compare with");
+    }
+    return proxies;
+  }
+
+  /// Takes a new proxy, because memory that an earlier part has freed would hide the growth.
+  private static void idle(Load load) throws IOException {
+    var sockets = new ArrayList<Socket>();
+    try (var site = new Site(1)) {
+      var skein = site.startSkein(Site.PROXY_PROCESSOR);
+      var visitor = site.visitor();
+      load.measure(site, skein, IDLE_WARM_UP_SECONDS);
+      double before = skein.megabytes();
+      for (int i = 0; i < IDLE_CONNECTIONS; i++) {
+        var from = "127.1.0." + (1 + i / IDLE_FROM_EACH_ADDRESS);
+        sockets.add(visitor.connect(from, skein.address(), Site.HOST, load == Load.TLS));
+        use(sockets.getLast());
+      }
+      double added = skein.megabytes() - before;
+      for (var socket : sockets) {
+        use(socket);
+        socket.close();
+      }
+      Figures.print(
+          "10,000 idle connections, " + load,
+          "add %.0f MB to %.0f MB  target 100 MB: %s"
+              .formatted(added, before, Comparison.verdict(added < 100)));
+    }
+  }
+
+  private static void use(Socket socket) throws IOException {
+    if (!Visitor.ask(socket, Site.HOST, "/")) {
+      throw new IOException("the proxy refused or closed an idle connection");
+    }
+  }
+
+  private static void printMemory(String what, Proxy proxy) {
+    Figures.print("memory of " + what, "%.0f MB".formatted(proxy.megabytes()));
+  }
+}

@@ -1,0 +1,32 @@
+package dev.skein.bench.https;
+
+import dev.skein.cli.framework.RealTime;
+import dev.skein.host.process.MemoryUse;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+
+/// A running proxy, which serves the ports 80 and 443 of its address.
+@RealTime
+record Proxy(String name, String address, List<ProcessHandle> processes) {
+  double processorSeconds() {
+    return processes.stream()
+        .mapToDouble(each -> each.info().totalCpuDuration().orElseThrow().toNanos() / 1e9)
+        .sum();
+  }
+
+  /// Waits until it has stopped compiling and collecting garbage, which would slow the next proxy.
+  void awaitRest() {
+    double before;
+    do {
+      before = processorSeconds();
+      LockSupport.parkNanos(100_000_000);
+    } while (processorSeconds() - before > 0.025);
+  }
+
+  /// The proportional set size.
+  double megabytes() {
+    return processes.stream()
+        .mapToDouble(each -> new MemoryUse(each.pid()).proportionalBytes() / 1e6)
+        .sum();
+  }
+}

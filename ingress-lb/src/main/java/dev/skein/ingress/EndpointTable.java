@@ -1,12 +1,16 @@
 package dev.skein.ingress;
 
+import dev.skein.proto.v1.MeshService;
 import java.util.HashMap;
 import java.util.List;
 
 /// All ports that a node's mesh serves; each table replaces the one before it.
 ///
 /// @param ports the published ports, each port and protocol at most once; at most [#PORTS_MAX]
-public record EndpointTable(List<PublishedPort> ports) {
+/// @param http the services of the HTTP proxy: those with routes or with ports that have
+///     `app=http`,
+///     and with only those ports
+public record EndpointTable(List<PublishedPort> ports, List<MeshService> http) {
   /// The most published ports of one node.
   public static final int PORTS_MAX = 32_768;
 
@@ -18,6 +22,7 @@ public record EndpointTable(List<PublishedPort> ports) {
   /// @throws IllegalArgumentException when a port is published twice or there are too many
   public EndpointTable {
     ports = List.copyOf(ports);
+    http = List.copyOf(http);
     if (ports.size() > PORTS_MAX) {
       throw new IllegalArgumentException(
           "the table has %d ports; at most %d are allowed".formatted(ports.size(), PORTS_MAX));
@@ -31,5 +36,10 @@ public record EndpointTable(List<PublishedPort> ports) {
                 .formatted(port.key(), owner, port.serviceId()));
       }
     }
+  }
+
+  /// A table without HTTP.
+  public EndpointTable(List<PublishedPort> ports) {
+    this(ports, List.of());
   }
 }

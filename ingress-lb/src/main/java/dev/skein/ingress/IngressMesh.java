@@ -29,14 +29,13 @@ public interface IngressMesh extends AutoCloseable {
   /// @param update complete or a change, never one of several parts
   /// @return completes when the proxy serves the update and the latest table, or when no proxy is
   ///     needed
-  default CompletableFuture<Void> route(RoutingUpdate update) {
-    return CompletableFuture.completedFuture(null);
-  }
+  CompletableFuture<Void> route(RoutingUpdate update);
+
+  /// Whether routes are served at this port, or would be; tasks must not be assigned it.
+  boolean isRoutePort(int port);
 
   /// The HTTP proxy's counters. They don't fall when a proxy is replaced. Blocks for a moment.
-  default ProxyStats httpStats() {
-    return ProxyStats.getDefaultInstance();
-  }
+  ProxyStats httpStats();
 
   /// Which ports of the last table are bound now.
   MeshStatus status();
@@ -44,12 +43,11 @@ public interface IngressMesh extends AutoCloseable {
   /// The counters of every port of the last table.
   MeshStats stats();
 
-  /// Closes every port and resets the connections that this process carries. Idempotent.
+  /// Closes every port and resets the connections that this process carries. The HTTP proxy
+  /// goes on. Idempotent.
   @Override
   void close();
 
   /// Closes the mesh for good: also removes what would serve clients until the daemon is back.
-  default void leave() {
-    close();
-  }
+  void leave();
 }

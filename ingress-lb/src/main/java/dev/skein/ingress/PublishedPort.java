@@ -1,5 +1,6 @@
 package dev.skein.ingress;
 
+import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.TrafficPolicy;
@@ -94,6 +95,17 @@ public record PublishedPort(
     return options.getPolicy() == TrafficPolicy.TRAFFIC_POLICY_LOCAL
         ? endpoints.stream().map(each -> each.isOn(node) ? each : each.draining()).toList()
         : endpoints;
+  }
+
+  /// A port at which routes are served. It belongs to no service.
+  public static PublishedPort ofRoutes(int port) {
+    return new PublishedPort("", port, Protocol.PROTOCOL_TCP, List.of())
+        .withOptions(PortOptions.newBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP).build());
+  }
+
+  /// Whether the HTTP proxy serves the port.
+  public boolean isHttp() {
+    return options.getApp() == AppProtocol.APP_PROTOCOL_HTTP;
   }
 
   /// The port and its protocol.

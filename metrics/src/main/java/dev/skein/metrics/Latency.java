@@ -46,6 +46,15 @@ public final class Latency {
     return latency;
   }
 
+  /// Adds all that another one has counted, and returns this.
+  public Latency plus(Latency other) {
+    for (var i = 0; i < counts.length(); i++) {
+      counts.addAndGet(i, other.counts.get(i));
+    }
+    sumSeconds.add(other.sumSeconds());
+    return this;
+  }
+
   /// Counts one duration. A negative one counts as 0: a clock may have been set back.
   public void addNanos(long nanos) {
     var seconds = Math.max(0, nanos) / 1e9;

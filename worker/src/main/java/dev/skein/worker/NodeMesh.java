@@ -4,12 +4,15 @@ import dev.skein.host.net.Namespace;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.kernel.KernelMesh;
+import dev.skein.ingress.process.ProxyCommand;
+import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.model.Networks;
 import dev.skein.model.NumericAddress;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.table.NetworkTable;
 import java.net.InetAddress;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.concurrent.Executor;
 
@@ -27,7 +30,11 @@ final class NodeMesh {
         MeshConfig.defaults(worker.address())
             .withEveryAddress(worker.everyAddress())
             .withDescriptorsMax(worker.meshDescriptorsMax());
-    var proxy = new ProxyMesh(config, worker.nanoTime());
+    var proxy =
+        new ProxyMesh(
+            config,
+            worker.nanoTime(),
+            ProxyCommand.of(proxyDirectory(worker.directory()), worker.address()));
     if (!KernelMesh.suits(config)) {
       return proxy;
     }
@@ -43,6 +50,11 @@ final class NodeMesh {
           }
         });
     return node.mesh;
+  }
+
+  /// @param directory the worker's
+  static ProxyDirectory proxyDirectory(Path directory) {
+    return new ProxyDirectory(directory.resolve("proxy"), directory.resolve(WorkerNode.JOURNAL));
   }
 
   private synchronized void tellMembers() {

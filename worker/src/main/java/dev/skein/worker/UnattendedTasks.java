@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.host.process.ProcessId;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.engine.NodeEngine;
@@ -25,6 +26,7 @@ public final class UnattendedTasks {
   /// @return false if some are left
   public static boolean stop(Path directory, String daemonId, InstantSource clock)
       throws IOException {
+    endProxies(directory);
     var stops = new HashMap<String, CompletableFuture<Exit>>();
     try (var runtimes = Runtimes.open(directory, daemonId, List.of(), clock)) {
       for (var runtime : runtimes.all()) {
@@ -47,6 +49,16 @@ public final class UnattendedTasks {
           .handle((_, failure) -> failure == null)
           .join();
     }
+  }
+
+  /// The numbers of the HTTP proxy's processes, which outlive the daemon like tasks.
+  public static List<Long> proxies(Path directory) throws IOException {
+    return NodeMesh.proxyDirectory(directory).processes().stream().map(ProcessId::pid).toList();
+  }
+
+  /// Ends those processes, and waits for that.
+  public static void endProxies(Path directory) throws IOException {
+    NodeMesh.proxyDirectory(directory).endAll();
   }
 
   private static void noteShutdown(Path directory, Set<String> stopped) throws IOException {

@@ -5,6 +5,7 @@ import dev.skein.host.oci.NodeImages;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
+import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -52,6 +53,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -92,6 +94,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Thread watcher;
   private final Thread meter;
   private final Thread imageCollector;
+  private Set<PortKey> unserved = Set.of();
   private volatile boolean closed;
   private volatile boolean leaving;
 
@@ -126,7 +129,7 @@ public final class WorkerNode implements AutoCloseable {
                 .withNodeId(config.nodeId()),
             System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
             new HostTaskNetwork(
-                config.address(), config.everyAddress(), config.random(), driver::isPublished),
+                config.address(), config.everyAddress(), config.random(), this::isMeshPort),
             config.nanoTime());
     mesh = NodeMesh.open(config, networks, blocking);
     routing = new NodeRouting(mesh::route, routingStore);
@@ -249,12 +252,21 @@ public final class WorkerNode implements AutoCloseable {
 
   /// Applies the table. Tells the managers at once when the set of unserved ports changes.
   private MeshStatus serve(EndpointTable table) {
-    var before = mesh.status().failed().keySet();
     var status = mesh.apply(table);
-    if (!status.failed().keySet().equals(before)) {
+    noteUnserved();
+    return status;
+  }
+
+  private synchronized void noteUnserved() {
+    var now = mesh.status().failed().keySet();
+    if (!now.equals(unserved)) {
+      unserved = now;
       describeAnew();
     }
-    return status;
+  }
+
+  private boolean isMeshPort(int port) {
+    return driver.isPublished(port) || mesh.isRoutePort(port);
   }
 
   /// Under a lock, so that an older description can't overtake a newer one.
@@ -291,6 +303,8 @@ public final class WorkerNode implements AutoCloseable {
     while (!closed) {
       LockSupport.parkNanos(sampler.pauseNanos());
       if (!closed) {
+        // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
+        noteUnserved();
         var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
         tell(present -> present.measured(sample));
       }
@@ -432,6 +446,8 @@ public final class WorkerNode implements AutoCloseable {
     var oneOffs = Thread.ofVirtual().name("one-off-stop").start(engine::stopAll);
     var ended = present.shutDown();
     oneOffs.join();
+    // Nothing is left to serve, and the HTTP proxy must not outlive this daemon.
+    leaving = true;
     return ended;
   }
 

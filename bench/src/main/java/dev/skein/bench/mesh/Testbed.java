@@ -10,8 +10,11 @@ import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.kernel.KernelMesh;
+import dev.skein.ingress.process.ProxyCommand;
+import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.io.Closeable;
@@ -146,12 +149,21 @@ final class Testbed implements AutoCloseable {
     task(host, 1);
     var http = PortOptions.newBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP).build();
     var task = Route.DIRECT.host;
+    var web = MeshService.newBuilder().setServiceId("web");
+    web.addPortsBuilder().setPublishedPort(200).setTargetPort(80).setOptions(http);
+    web.addEndpointsBuilder()
+        .setTaskId("task")
+        .setAddr(task)
+        .addPortsBuilder()
+        .setPublishedPort(80)
+        .setTargetPort(80);
     proxy(
         host,
         config(Route.USERLAND),
         new EndpointTable(
             List.of(
-                port(100, task, 80), port(101, task, 81), port(200, task, 80).withOptions(http))));
+                port(100, task, 80), port(101, task, 81), port(200, task, 80).withOptions(http)),
+            List.of(web.build())));
     serve(host, Route.HAPROXY.port, "haproxy", "-db", "-f", file(HAPROXY_DEFAULTS + HAPROXY));
     serve(
         host,
@@ -184,8 +196,9 @@ final class Testbed implements AutoCloseable {
 
   private ProxyMesh proxy(Namespace host, MeshConfig config, EndpointTable table)
       throws IOException {
-    var mesh = new ProxyMesh(config, System::nanoTime);
-    opened.add(mesh::close);
+    var files = new ProxyDirectory(Files.createTempDirectory(directory, "proxy"), directory);
+    var mesh = new ProxyMesh(config, System::nanoTime, ProxyCommand.of(files, config.address()));
+    opened.add(mesh::leave);
     // The event loop starts with the first port, and stays in the namespace.
     host.call(() -> mesh.apply(table));
     return mesh;

@@ -7,6 +7,7 @@ import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.node.directory.DaemonProcess;
+import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -120,6 +121,11 @@ public final class OwnMachine implements Machine {
   @Override
   public List<Long> taskProcesses() throws IOException {
     return TaskProcesses.of(data, task);
+  }
+
+  @Override
+  public List<Long> proxyProcesses() throws IOException {
+    return TaskLeftovers.proxies(data);
   }
 
   /// A service manager may be faster. That does no harm: a second daemon on a directory refuses to

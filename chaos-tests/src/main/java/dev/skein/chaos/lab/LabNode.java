@@ -7,6 +7,7 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.TaskProcesses;
+import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
@@ -115,6 +116,11 @@ public final class LabNode implements Machine {
   @Override
   public List<Long> taskProcesses() throws IOException {
     return TaskProcesses.of(node.data());
+  }
+
+  @Override
+  public List<Long> proxyProcesses() throws IOException {
+    return TaskLeftovers.proxies(node.data());
   }
 
   /// Starts the daemon and waits until it answers. Does nothing if the daemon runs.

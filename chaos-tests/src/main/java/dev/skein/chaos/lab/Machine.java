@@ -23,16 +23,20 @@ public interface Machine extends Member {
   /// A file for experiments on the machine, beside the daemon's state.
   Path beside(String file) throws IOException;
 
-  /// The processes of the daemon and its tasks.
+  /// The processes of the daemon, its tasks and its HTTP proxy.
   default List<Long> processes() throws IOException {
     var pids = new ArrayList<Long>();
     daemon().map(ProcessHandle::pid).ifPresent(pids::add);
     pids.addAll(taskProcesses());
+    pids.addAll(proxyProcesses());
     return pids;
   }
 
   /// The processes of the node's tasks.
   List<Long> taskProcesses() throws IOException;
+
+  /// The processes of the node's HTTP proxy.
+  List<Long> proxyProcesses() throws IOException;
 
   /// Kills the daemon; its tasks continue.
   default void kill() throws IOException {

@@ -184,11 +184,13 @@ public record DevNode(String name, String address, Path directory) {
     return started.isPresent() ? started : DaemonProcess.of(data());
   }
 
-  /// Sends a signal to the daemon and all its tasks' processes, as if to the whole machine.
+  /// Sends a signal to the daemon, its HTTP proxy and all its tasks' processes, as if to the whole
+  /// machine.
   public void signalAll(String signal) throws IOException {
     var pids = new ArrayList<Long>();
     process().map(ProcessHandle::pid).ifPresent(pids::add);
     pids.addAll(TaskProcesses.of(data()));
+    pids.addAll(TaskLeftovers.proxies(data()));
     signal(signal, pids);
   }
 

@@ -4,9 +4,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Chooses how to contain tasks on this machine.
 ///
@@ -15,6 +18,7 @@ import java.util.Optional;
 /// service.
 public final class Containments {
 
+  private static final Logger LOG = LoggerFactory.getLogger(Containments.class);
   private static final Path MOUNTS = Path.of("/proc/self/mounts");
   private static final String TOP = "skein";
 
@@ -59,6 +63,22 @@ public final class Containments {
             .map(mount -> mount.point.resolve(TOP))
             .distinct()
             .toList());
+  }
+
+  /// Takes a process out of this one's limits, into a cgroup that [#sweep] removes when it is
+  /// empty. Without root or cgroups the process stays where it is.
+  public static void separate(long pid, String name) throws IOException {
+    var mounts = Files.readAllLines(MOUNTS);
+    var points = new HashSet<>(controllers(mounts).values());
+    Mount.all(mounts, "cgroup2").forEach(mount -> points.add(mount.point));
+    for (var point : points) {
+      try {
+        var cgroup = CgroupDirectories.make(point.resolve(TOP).resolve(name));
+        CgroupDirectories.write(cgroup.resolve("cgroup.procs"), Long.toString(pid));
+      } catch (IOException e) {
+        LOG.debug("process {} keeps its cgroup in {}", pid, point, e);
+      }
+    }
   }
 
   /// Containment without cgroups; `reason` says why.

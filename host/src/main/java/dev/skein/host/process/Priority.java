@@ -87,4 +87,9 @@ public final class Priority {
     // It fails for a thread that has ended, and without the right.
     return Libc.attempt("setpriority", PRIO_PROCESS, thread, nice) == 0;
   }
+
+  /// Whether [#start] gives a process less priority than this one has.
+  public static boolean isRaised() {
+    return raised;
+  }
 }

@@ -34,6 +34,11 @@ public final class TaskLoads {
     return listing(taskId).load;
   }
 
+  /// Whether a port has the task.
+  public boolean lists(String taskId) {
+    return tasks.containsKey(taskId);
+  }
+
   /// Notes that one port's endpoints change.
   public void replace(List<Endpoint> before, List<Endpoint> after) {
     before.forEach(each -> count(each, -1));

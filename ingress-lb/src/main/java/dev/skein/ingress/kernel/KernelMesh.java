@@ -10,7 +10,11 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.RoutingUpdate;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -20,6 +24,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -122,6 +127,7 @@ public final class KernelMesh implements IngressMesh {
       return status();
     }
     table = next;
+    // Routes need no rules, but the probes that find lost nodes.
     wanted = endpoints(next).anyMatch(PortChain::hasNamespace);
     sweeper.expect(next);
     var status = proxy.apply(next);
@@ -152,7 +158,16 @@ public final class KernelMesh implements IngressMesh {
   }
 
   private static Stream<Endpoint> endpoints(EndpointTable of) {
-    return of.ports().stream().flatMap(port -> port.endpoints().stream());
+    return Stream.concat(
+        of.ports().stream().flatMap(port -> port.endpoints().stream()),
+        of.http().stream().flatMap(KernelMesh::behindRoutes));
+  }
+
+  private static Stream<Endpoint> behindRoutes(MeshService service) {
+    return service.getRoutesList().stream()
+        .map(route -> PortConfig.newBuilder().setTargetPort(route.getTargetPort()).build())
+        .distinct()
+        .flatMap(port -> Endpoint.behind(service, port).stream());
   }
 
   private void follow(MeshStatus status) {
@@ -253,6 +268,21 @@ public final class KernelMesh implements IngressMesh {
   }
 
   @Override
+  public CompletableFuture<Void> route(RoutingUpdate update) {
+    return proxy.route(update);
+  }
+
+  @Override
+  public boolean isRoutePort(int port) {
+    return proxy.isRoutePort(port);
+  }
+
+  @Override
+  public ProxyStats httpStats() {
+    return proxy.httpStats();
+  }
+
+  @Override
   public MeshStatus status() {
     return withSctp(proxy.status());
   }
@@ -282,6 +312,7 @@ public final class KernelMesh implements IngressMesh {
       }
       closed = true;
     }
+    proxy.leave();
     close();
   }
 }

@@ -3,6 +3,7 @@ package dev.skein.ingress.proxy;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Latency;
+import dev.skein.proto.v1.HttpCounters;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -17,17 +18,20 @@ final class PortCounters {
   final LongAdder refused = new LongAdder();
   final Latency latency = new Latency();
 
-  MeshStats.Port snapshot(String serviceId, PortKey key) {
+  /// @param http what the HTTP proxy has counted at the port
+  MeshStats.Port snapshot(String serviceId, PortKey key, HttpCounters http) {
     return new MeshStats.Port(
         serviceId,
         key,
-        open.get(),
-        held.get(),
-        total.sum(),
-        bytesFromClients.sum(),
-        bytesToClients.sum(),
-        retries.sum(),
-        refused.sum(),
-        latency);
+        open.get() + (int) http.getOpenConnections(),
+        held.get() + (int) http.getHeld(),
+        total.sum() + http.getConnections(),
+        bytesFromClients.sum() + http.getBytesFromClients(),
+        bytesToClients.sum() + http.getBytesToClients(),
+        retries.sum() + http.getRetries(),
+        refused.sum() + http.getRefused(),
+        http.getLatencyNanos() == 0
+            ? latency
+            : Latency.of(http.getLatencyBucketsList(), http.getLatencyNanos()).plus(latency));
   }
 }

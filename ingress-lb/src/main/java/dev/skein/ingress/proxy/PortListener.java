@@ -1,6 +1,7 @@
 package dev.skein.ingress.proxy;
 
 import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.EndpointPool;
@@ -8,6 +9,7 @@ import dev.skein.ingress.balance.RateLimit;
 import dev.skein.ingress.balance.TaskLoads;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
+import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;
 import io.netty.util.concurrent.Future;
@@ -94,6 +96,13 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     return port.serviceId();
   }
 
+  final boolean isHttp() {
+    return port.isHttp();
+  }
+
+  /// Follows a change of [#isHttp], on the loop's thread.
+  void changeHands() {}
+
   final PortOptions options() {
     return port.options();
   }
@@ -102,7 +111,11 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   final void serve(PublishedPort next, TaskLoads loads) {
     if (!next.equals(port)) {
       loads.replace(port.endpoints(), next.endpoints());
+      boolean changesHands = next.isHttp() != isHttp();
       port = next;
+      if (changesHands) {
+        loop.execute(this::changeHands);
+      }
       pool.update(next.endpointsFor(config.address()), loads::of);
     }
   }
@@ -126,6 +139,16 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   /// The reason why the port is not bound, or null when it is.
   @Nullable String failure() {
     return failure;
+  }
+
+  /// @param http the HTTP proxy's counters of all ports and routes
+  final MeshStats.Port stats(List<HttpCounters> http) {
+    var own =
+        http.stream()
+            .filter(each -> isHttp() && each.getPort() == key.port())
+            .filter(each -> each.getServiceId().equals(serviceId()));
+    return counters.snapshot(
+        serviceId(), key, own.findFirst().orElse(HttpCounters.getDefaultInstance()));
   }
 
   final boolean isClosed() {
@@ -221,11 +244,17 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
       retryNanos = BIND_RETRY_FIRST_NANOS;
     } catch (IOException | RuntimeException e) {
       failure =
-          "port %s cannot be bound: %s; stop what listens there or publish another port"
-              .concat(" (it is tried again)")
-              .formatted(key, e.getMessage());
+          "port %s cannot be bound: %s; %s (it is tried again)"
+              .formatted(key, e.getMessage(), remedy());
       retryLater();
     }
+  }
+
+  private String remedy() {
+    return serviceId().isEmpty()
+        ? "routes need this port, and root if it is below 1024; stop what listens there, or set"
+              + " other ports with \"skein swarm update --http-port PORT --https-port PORT\""
+        : "stop what listens there or publish another port";
   }
 
   /// Binds anew when the node gains or loses one of the port's addresses, which may move between
@@ -257,6 +286,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   }
 
   private static PublishedPort withoutEndpoints(PublishedPort port) {
-    return new PublishedPort(port.serviceId(), port.port(), port.protocol(), List.of());
+    return new PublishedPort(port.serviceId(), port.port(), port.protocol(), List.of())
+        .withOptions(port.options());
   }
 }

@@ -8,7 +8,12 @@ import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.TaskLoads;
+import dev.skein.ingress.process.HttpProxies;
+import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.socket.DescriptorBudget;
+import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.RoutingUpdate;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
@@ -16,8 +21,10 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -27,7 +34,8 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// The mesh as a proxy: listens on every published port and relays each client's bytes.
+/// The mesh as a proxy: listens on every published port and relays each client's bytes. It
+/// also binds the ports of the HTTP proxy, which is another process.
 ///
 /// Connections of a removed replica end once the clients have its last bytes. The event loops start
 /// with the first port. Thread-safe.
@@ -40,10 +48,12 @@ public final class ProxyMesh implements IngressMesh {
   private final MeshConfig config;
   private final LongSupplier nanoTime;
   private final DescriptorBudget descriptors;
+  private final HttpProxies proxies;
 
   // All guarded by this.
   private final Map<PortKey, PortListener> listeners = new HashMap<>();
-  private final TaskLoads tasks = new TaskLoads(task -> this.drained.accept(task));
+  private final TaskLoads tasks = new TaskLoads(this::release);
+  private @Nullable EndpointTable table;
   private @Nullable MultiThreadIoEventLoopGroup group;
   private List<MeshLoop> loops = List.of();
   private Set<InetAddress> lost = Set.of();
@@ -53,10 +63,20 @@ public final class ProxyMesh implements IngressMesh {
   private volatile Consumer<String> drained = task -> {};
   private volatile Consumer<String> waiting = service -> {};
 
-  /// Makes a mesh without ports or threads.
+  /// Completes when the ports of the routes follow their latest settings.
+  private volatile CompletableFuture<Void> rebound = CompletableFuture.completedFuture(null);
+
+  /// Makes a mesh that serves no HTTP.
+  public ProxyMesh(MeshConfig config, LongSupplier nanoTime) {
+    this(config, nanoTime, null);
+  }
+
+  /// Makes a mesh without ports, and adopts the HTTP proxies that run.
   ///
   /// @param nanoTime a monotonic clock in nanoseconds, read from event loops
-  public ProxyMesh(MeshConfig config, LongSupplier nanoTime) {
+  public ProxyMesh(MeshConfig config, LongSupplier nanoTime, @Nullable ProxyCommand http) {
+    proxies =
+        new HttpProxies(http, task -> drained.accept(task), service -> waiting.accept(service));
     this.config = config;
     this.nanoTime = nanoTime;
     this.descriptors = new DescriptorBudget(config.descriptorsMax());
@@ -73,7 +93,7 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   @Override
-  public synchronized MeshStatus apply(EndpointTable table) {
+  public synchronized MeshStatus apply(EndpointTable next) {
     if (closed) {
       return status();
     }
@@ -81,13 +101,14 @@ public final class ProxyMesh implements IngressMesh {
       throw new IllegalStateException(
           "apply() was called from an event loop; call it from another thread");
     }
-    closeAllBut(table);
-    for (var port : table.ports()) {
-      var listener = listeners.computeIfAbsent(port.key(), key -> open(port));
-      listener.serve(port, tasks);
-    }
-    // Waits for the evictions queued above.
-    settle(loops.stream().map(loop -> CompletableFuture.runAsync(() -> {}, loop.io)).toList());
+    proxies.awaitAdoption();
+    table = next;
+    var ports = withRoutePorts(next);
+    closeAllBut(ports);
+    // The HTTP proxy must know each port for as long as it accepts there.
+    serve(ports.stream().filter(port -> !port.isHttp()).toList());
+    proxies.serve(next.http());
+    serve(ports.stream().filter(PublishedPort::isHttp).toList());
     settle(
         listeners.values().stream()
             .filter(l -> l.failure() != null)
@@ -95,7 +116,59 @@ public final class ProxyMesh implements IngressMesh {
             .toList());
     // From here on no port chooses a draining task.
     tasks.settle();
+    proxies.draining().stream().filter(task -> !tasks.lists(task)).forEach(this::release);
+    proxies.settle();
     return status();
+  }
+
+  private void serve(List<PublishedPort> ports) {
+    for (var port : ports) {
+      listeners.computeIfAbsent(port.key(), key -> open(port)).serve(port, tasks);
+    }
+    // Waits for the evictions queued above.
+    settle(loops.stream().map(loop -> CompletableFuture.runAsync(() -> {}, loop.io)).toList());
+  }
+
+  /// A service that publishes one of the routes' ports keeps it.
+  private Collection<PublishedPort> withRoutePorts(EndpointTable of) {
+    var ports = new LinkedHashMap<PortKey, PublishedPort>();
+    if (of.http().stream().anyMatch(service -> service.getRoutesCount() > 0)) {
+      proxies.routePorts().stream()
+          .map(PublishedPort::ofRoutes)
+          .forEach(port -> ports.put(port.key(), port));
+    }
+    of.ports().forEach(port -> ports.put(port.key(), port));
+    return ports.values();
+  }
+
+  private void release(String taskId) {
+    proxies.release(taskId);
+  }
+
+  @Override
+  public CompletableFuture<Void> route(RoutingUpdate update) {
+    var before = proxies.routePorts();
+    proxies.route(update);
+    if (!before.equals(proxies.routePorts())) {
+      rebound = CompletableFuture.runAsync(this::applyAgain, Thread.ofVirtual()::start);
+    }
+    return rebound.thenCompose(_ -> proxies.served());
+  }
+
+  private synchronized void applyAgain() {
+    if (table != null) {
+      apply(table);
+    }
+  }
+
+  @Override
+  public boolean isRoutePort(int port) {
+    return proxies.routePorts().contains(port);
+  }
+
+  @Override
+  public ProxyStats httpStats() {
+    return proxies.stats();
   }
 
   /// Sets the nodes that are probably dead. Their replicas get clients only when no other is left,
@@ -104,6 +177,7 @@ public final class ProxyMesh implements IngressMesh {
     if (!nodes.equals(lost)) {
       lost = Set.copyOf(nodes);
       listeners.values().forEach(listener -> listener.pool.avoid(lost));
+      proxies.avoid(lost);
     }
   }
 
@@ -113,6 +187,9 @@ public final class ProxyMesh implements IngressMesh {
     var failed = new HashMap<PortKey, String>();
     for (var listener : listeners.values()) {
       var failure = listener.failure();
+      if (failure == null && listener.isHttp()) {
+        failure = proxies.failure();
+      }
       if (failure == null) {
         listening.add(listener.key);
       } else {
@@ -123,9 +200,22 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   @Override
-  public synchronized MeshStats stats() {
-    return new MeshStats(
-        listeners.values().stream().map(l -> l.counters.snapshot(l.serviceId(), l.key)).toList());
+  public MeshStats stats() {
+    List<PortListener> ports;
+    synchronized (this) {
+      ports = listeners.values().stream().filter(each -> !each.serviceId().isEmpty()).toList();
+    }
+    var http =
+        ports.stream().anyMatch(PortListener::isHttp)
+            ? proxies.stats().getCountersList()
+            : List.<HttpCounters>of();
+    return new MeshStats(ports.stream().map(port -> port.stats(http)).toList());
+  }
+
+  @Override
+  public void leave() {
+    close();
+    proxies.end();
   }
 
   @Override
@@ -134,7 +224,9 @@ public final class ProxyMesh implements IngressMesh {
       return;
     }
     closed = true;
-    closeAllBut(EndpointTable.EMPTY);
+    // First, so that the HTTP proxy keeps its sockets.
+    proxies.close();
+    closeAllBut(List.of());
     if (group != null) {
       settle(
           loops.stream().map(loop -> CompletableFuture.runAsync(loop::release, loop.io)).toList());
@@ -152,9 +244,9 @@ public final class ProxyMesh implements IngressMesh {
     return loops.stream().mapToLong(MeshLoop::buffersInUse).sum();
   }
 
-  private void closeAllBut(EndpointTable table) {
+  private void closeAllBut(Collection<PublishedPort> ports) {
     var wanted = new HashMap<PortKey, Set<InetAddress>>();
-    table.ports().forEach(port -> wanted.put(port.key(), port.addresses()));
+    ports.forEach(port -> wanted.put(port.key(), port.addresses()));
     var closing = new ArrayList<CompletableFuture<Void>>();
     for (var listener : List.copyOf(listeners.values())) {
       if (!listener.addresses.equals(wanted.get(listener.key))) {
@@ -185,7 +277,7 @@ public final class ProxyMesh implements IngressMesh {
           new UnservedPort(port, config, loop, descriptors, kernelOnly(port.key()));
       case PROTOCOL_UNSPECIFIED, PROTOCOL_TCP ->
           new TcpListener(
-              port, config, loop, loops, descriptors, service -> waiting.accept(service));
+              port, config, loop, loops, descriptors, proxies, service -> waiting.accept(service));
       case PROTOCOL_UDP -> new UdpListener(port, config, loop, descriptors);
     };
   }

@@ -2,29 +2,31 @@ package dev.skein.ingress.proxy;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.process.HttpProxies;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
 import dev.skein.ingress.socket.Origin;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.ingress.socket.StreamSocket;
-import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortOptions;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A published TCP port: accepts on one event loop and spreads connections over all of them in
-/// turn.
+/// turn. The sockets of an HTTP port are lent to the HTTP proxy, which accepts instead.
 final class TcpListener extends PortListener {
   private static final int BACKLOG = 4_096;
 
@@ -43,8 +45,9 @@ final class TcpListener extends PortListener {
   /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
   private final Set<Hold> held = ConcurrentHashMap.newKeySet();
 
-  private final AtomicInteger idle = new AtomicInteger();
+  private final HttpProxies proxies;
   private final List<StreamServer> servers = new ArrayList<>();
+  private final Set<StreamServer> lent = new HashSet<>();
   private int turn;
   private boolean waiting;
 
@@ -55,9 +58,11 @@ final class TcpListener extends PortListener {
       MeshLoop acceptor,
       List<MeshLoop> loops,
       DescriptorBudget descriptors,
+      HttpProxies proxies,
       Consumer<String> onWaiting) {
     super(port, config, acceptor, descriptors);
     this.loops = loops;
+    this.proxies = proxies;
     this.onWaiting = onWaiting;
   }
 
@@ -81,10 +86,39 @@ final class TcpListener extends PortListener {
   }
 
   private void listen(InetSocketAddress address) throws IOException {
-    var server = StreamServer.listen(address, BACKLOG);
-    servers.add(server);
+    var inherited = proxies.inherit(address);
+    use(
+        inherited.isPresent()
+            ? StreamServer.adopt(inherited.getAsInt())
+            : StreamServer.listen(address, BACKLOG));
+  }
+
+  private void use(StreamServer server) throws IOException {
     descriptors.take(1);
-    server.register(loop.io, () -> accept(server));
+    if (isHttp()) {
+      lent.add(server);
+      proxies.lend(server.localAddress(), server.fd().intValue());
+    } else {
+      servers.add(server);
+      server.register(loop.io, () -> accept(server));
+    }
+  }
+
+  /// The sockets stay open meanwhile, so no client is refused.
+  @Override
+  void changeHands() {
+    try {
+      var copies = new ArrayList<StreamServer>();
+      for (var server : Stream.concat(servers.stream(), lent.stream()).toList()) {
+        copies.add(StreamServer.adopt(Libc.call("dup", server.fd().intValue())));
+      }
+      unbind();
+      for (var copy : copies) {
+        use(copy);
+      }
+    } catch (IOException e) {
+      warn("changing between TCP and HTTP failed", e);
+    }
   }
 
   /// Finds the addresses on which another program has the port; the kernel doesn't name them.
@@ -97,23 +131,24 @@ final class TcpListener extends PortListener {
 
   @Override
   void unbind() {
-    while (!servers.isEmpty()) {
+    for (var server : Stream.concat(servers.stream(), lent.stream()).toList()) {
       descriptors.giveBack(1);
       try {
-        servers.removeLast().dispose();
+        if (lent.contains(server)) {
+          proxies.takeBack(server.localAddress());
+        }
+        server.disposeShared();
       } catch (IOException e) {
         warn("closing the listening socket failed", e);
       }
     }
+    servers.clear();
+    lent.clear();
   }
 
   @Override
   void endHeld() {
     held.forEach(Hold::retryNow);
-    // Between two requests, HTTP clients have no replica either.
-    for (var each : loops) {
-      each.execute(() -> List.copyOf(each.httpClients).forEach(HttpRelay::leaveClosedPort));
-    }
   }
 
   /// Counts a held client; false at the limit.
@@ -133,20 +168,6 @@ final class TcpListener extends PortListener {
   void endHold(Hold hold) {
     held.remove(hold);
     counters.held.decrementAndGet();
-  }
-
-  /// Counts an idle connection to a replica; false when it exceeds the port's share of descriptors.
-  boolean tryKeepIdle() {
-    if (!descriptors.tryTake(1, counters.open.get() * DESCRIPTORS_PER_CONNECTION + idle.get())) {
-      return false;
-    }
-    idle.incrementAndGet();
-    return true;
-  }
-
-  void endIdle() {
-    idle.decrementAndGet();
-    descriptors.giveBack(1);
   }
 
   /// Ends a connection that was admitted.
@@ -212,15 +233,12 @@ final class TcpListener extends PortListener {
   }
 
   private Runnable relay(StreamSocket socket, MeshLoop target) throws IOException {
-    var options = options();
-    if (options.equals(PortOptions.getDefaultInstance())) {
+    if (options().equals(PortOptions.getDefaultInstance())) {
       // Saves the two system calls for the addresses.
       return new TcpRelay(this, target, socket, null)::start;
     }
     var origin = new Origin(socket.remoteAddress(), socket.localAddress());
-    return options.getApp() == AppProtocol.APP_PROTOCOL_HTTP
-        ? new HttpRelay(this, target, socket, origin)::start
-        : new TcpRelay(this, target, socket, origin)::start;
+    return new TcpRelay(this, target, socket, origin)::start;
   }
 
   private void reset(StreamSocket socket) {

@@ -7,6 +7,7 @@ import dev.skein.node.process.SystemClock;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.worker.Runtimes;
+import dev.skein.worker.UnattendedTasks;
 import dev.skein.worker.secret.MemoryDirectories;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,6 +30,7 @@ public final class TaskLeftovers {
   /// more.
   public static void remove(Path dataRoot) throws IOException {
     var files = new DaemonFiles(dataRoot);
+    UnattendedTasks.endProxies(files.worker());
     var record = files.readRecord();
     if (record.isPresent()) {
       removeSecrets(record.get());
@@ -42,6 +44,11 @@ public final class TaskLeftovers {
     } finally {
       NodeNetworks.purge(id.get());
     }
+  }
+
+  /// The processes of a data directory's HTTP proxy.
+  public static List<Long> proxies(Path dataRoot) throws IOException {
+    return UnattendedTasks.proxies(new DaemonFiles(dataRoot).worker());
   }
 
   static void removeSecrets(NodeRecord record) throws IOException {

@@ -6,6 +6,7 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.model.Ports;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import java.net.InetAddress;
@@ -47,25 +48,36 @@ record EndpointTables(EndpointTable table, Set<String> unreachable) {
                   ? Set.of()
                   : Set.of(InetAddress.ofLiteral(port.getHostAddr()))));
     }
-    return new EndpointTables(tableOf(ports), unreachable);
+    var http =
+        service.getPortsList().stream()
+            .filter(port -> port.getOptions().getApp() == AppProtocol.APP_PROTOCOL_HTTP)
+            .toList();
+    if (http.isEmpty() && service.getRoutesCount() == 0) {
+      return new EndpointTables(tableOf(ports, List.of()), unreachable);
+    }
+    // The mesh reports all draining endpoints of the HTTP proxy's services.
+    var served = service.toBuilder().clearPorts().addAllPorts(http).build();
+    return new EndpointTables(tableOf(ports, List.of(served)), Set.of());
   }
 
   /// Joins the services' tables. A port of only one service stays the same object, so the mesh sees
   /// at once that it has not changed.
   static EndpointTables join(Collection<EndpointTables> services) {
     var ports = new ArrayList<PublishedPort>();
+    var http = new ArrayList<MeshService>();
     var unreachable = new HashSet<String>();
     for (var service : services) {
+      http.addAll(service.table.http());
       ports.addAll(service.table.ports());
       unreachable.addAll(service.unreachable);
     }
-    return new EndpointTables(tableOf(ports), unreachable);
+    return new EndpointTables(tableOf(ports, http), unreachable);
   }
 
-  private static EndpointTable tableOf(List<PublishedPort> ports) {
+  private static EndpointTable tableOf(List<PublishedPort> ports, List<MeshService> http) {
     var byKey = new LinkedHashMap<PortKey, PublishedPort>();
     ports.forEach(port -> byKey.merge(port.key(), port, EndpointTables::shared));
-    return new EndpointTable(List.copyOf(byKey.values()));
+    return new EndpointTable(List.copyOf(byKey.values()), http);
   }
 
   private static PublishedPort shared(PublishedPort first, PublishedPort second) {

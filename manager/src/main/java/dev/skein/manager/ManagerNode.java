@@ -8,6 +8,7 @@ import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.ImageRecordsService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
+import dev.skein.manager.duty.acme.AcmeDuty;
 import dev.skein.manager.duty.autoscale.Autoscaler;
 import dev.skein.manager.duty.backup.BackupScheduler;
 import dev.skein.manager.duty.certificate.CertificateKeeper;
@@ -38,6 +39,7 @@ import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.session.transfer.TransferService;
 import dev.skein.metrics.Metrics;
+import dev.skein.model.Proxies;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.ReportRequest;
@@ -167,6 +169,8 @@ public final class ManagerNode implements AutoCloseable {
             upgrades,
             new RoleFollower(store, roster),
             new CertificateKeeper(store, config.clock(), config.random()),
+            new AcmeDuty(
+                store, dispatcher::awaitRouting, new Proxies(System.getenv()), config.clock()),
             new BackupScheduler(store, config.nodeId(), config.clock(), config.random()),
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);

@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
@@ -67,6 +68,12 @@ public final class Routes {
       case ROUTE_TLS_SECRET -> SECRET_PREFIX + route.getCertificateSecret();
       default -> null;
     };
+  }
+
+  public static String acmeDirectory(AcmeConfig config) {
+    return config.getDirectory().isEmpty()
+        ? "https://acme-v02.api.letsencrypt.org/directory"
+        : config.getDirectory();
   }
 
   public static int httpPort(RoutingConfig config) {

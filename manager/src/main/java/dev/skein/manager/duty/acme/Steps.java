@@ -1,0 +1,293 @@
+package dev.skein.manager.duty.acme;
+
+import dev.skein.manager.duty.acme.AcmeFailure.Kind;
+import dev.skein.manager.duty.acme.AcmeServer.Challenge;
+import dev.skein.manager.duty.acme.AcmeServer.Issued;
+import dev.skein.manager.duty.acme.AcmeServer.Processing;
+import dev.skein.manager.duty.acme.AcmeServer.Ready;
+import dev.skein.manager.member.ca.CertificateBundle;
+import dev.skein.manager.member.ca.CertificateRequest;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.AcmeAccount;
+import dev.skein.proto.v1.AcmeConfig;
+import dev.skein.proto.v1.Certificate;
+import dev.skein.proto.v1.CertificateOrder;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Kinds;
+import dev.skein.state.StoreException;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Takes the steps toward a certificate. Each step reads the state, may call the CA, and commits at
+/// most once, so that any leader can take the next. The only key that an order is ever finalized
+/// with is the one that was committed with its URL. Thread-safe.
+final class Steps {
+  private static final Logger LOG = LoggerFactory.getLogger(Steps.class);
+
+  /// How long the nodes get to confirm a challenge, and to connect to a new leader.
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  private static final Duration RECONNECT = Duration.ofSeconds(5);
+
+  /// A CA may lose a request to check a challenge.
+  private static final Duration TRIGGER_AGAIN = Duration.ofMinutes(2);
+
+  private final ClusterStore store;
+  private final Function<AcmeConfig, AcmeServer> servers;
+  private final Confirmations nodes;
+  private final InstantSource clock;
+  private final Instant leadingSince;
+
+  Steps(
+      ClusterStore store,
+      Function<AcmeConfig, AcmeServer> servers,
+      Confirmations nodes,
+      InstantSource clock) {
+    this.store = store;
+    this.servers = servers;
+    this.nodes = nodes;
+    this.clock = clock;
+    leadingSince = clock.instant();
+  }
+
+  /// Takes the next step of one of the [Agenda]'s entries, if it is due.
+  ///
+  /// @return when to look at the entry again at the earliest; null if the state tells
+  /// @throws AcmeFailure once it is recorded
+  /// @throws ExecutionException if the store fails, as it does for a deposed leader
+  @Nullable Instant take(String id) throws AcmeFailure, ExecutionException, InterruptedException {
+    var agenda = Agenda.of(store.read().get(), clock.instant());
+    if (agenda == null) {
+      return null;
+    }
+    var certificate = agenda.state().objects(Kinds.CERTIFICATE).get(id);
+    var dueAt = certificate == null ? null : agenda.dueAt(certificate);
+    if (certificate == null || dueAt == null || dueAt.isAfter(agenda.now())) {
+      return null;
+    }
+    var step = new Step(agenda, certificate);
+    try {
+      return step.take();
+    } catch (AcmeFailure failure) {
+      step.record(failure);
+      throw failure;
+    }
+  }
+
+  private static String newKey() {
+    return Pem.encode(CertificateRequest.newKeyPair().getPrivate());
+  }
+
+  /// One step of one host.
+  private final class Step {
+    private final Agenda agenda;
+    private final Certificate certificate;
+    private final String host;
+    private final CertificateOrder order;
+    private final AcmeAccount account;
+    private final AcmeServer server;
+    private final Instant now;
+
+    Step(Agenda agenda, Certificate certificate) {
+      this.agenda = agenda;
+      this.certificate = certificate;
+      host = certificate.getSpec().getName();
+      order = agenda.order(certificate);
+      account = agenda.account();
+      server = servers.apply(agenda.config());
+      now = agenda.now();
+    }
+
+    @Nullable Instant take() throws AcmeFailure, ExecutionException, InterruptedException {
+      var email = agenda.config().getEmail();
+      if (agenda.isFresh(certificate)) {
+        askForHint();
+      } else if (account.getKey().isEmpty()) {
+        var key = newKey();
+        commit(next -> next.setKey(key), _ -> {});
+      } else if (!order.getUrl().isEmpty() && !account.getUrl().isEmpty()) {
+        return advance();
+      } else if (account.getUrl().isEmpty() || !account.getEmail().equals(email)) {
+        var url = server.register(account.getKey(), email);
+        commit(next -> next.setUrl(url).setEmail(email), _ -> {});
+      } else if (agenda.isPaced(certificate) && now.isBefore(agenda.turn())) {
+        save(next -> next.getOrderBuilder().setProblem(Problems.PACED));
+      } else {
+        place();
+      }
+      return null;
+    }
+
+    private void place() throws AcmeFailure, ExecutionException, InterruptedException {
+      var renews = agenda.isIssued(certificate);
+      var url = server.order(account, host, renews ? certificate.getIssued().getChain() : null);
+      var placed = order.toBuilder().setUrl(url).setKey(newKey()).clearNextAttemptAt();
+      if (order.getFailedChecks() == 0) {
+        placed.clearProblem();
+      }
+      commit(renews ? _ -> {} : this::countOrder, it -> it.setOrder(placed));
+    }
+
+    private void countOrder(AcmeAccount.Builder next) {
+      var from = Pauses.later(now, Times.instant(next.getPacedUntil()));
+      next.setPacedUntil(Times.timestamp(from.plus(Pauses.PER_ORDER)));
+    }
+
+    private @Nullable Instant advance()
+        throws AcmeFailure, ExecutionException, InterruptedException {
+      var changedAt = Times.instant(certificate.getUpdatedAt());
+      switch (server.look(account, order.getUrl())) {
+        case Challenge(var token, var answer, _) when !token.equals(order.getToken()) ->
+            save(next -> next.getOrderBuilder().setToken(token).setKeyAuthorization(answer));
+        case Challenge(_, _, var retryAt) -> {
+          if (now.isBefore(Times.instant(order.getTriggeredAt()).plus(TRIGGER_AGAIN))) {
+            return Pauses.nextLook(changedAt, retryAt, clock.instant());
+          }
+          if (changedAt.isBefore(leadingSince) && now.isBefore(leadingSince.plus(RECONNECT))) {
+            return leadingSince.plus(RECONNECT);
+          }
+          trigger();
+          return Pauses.nextLook(now, null, clock.instant());
+        }
+        case Processing(var retryAt) -> {
+          return Pauses.nextLook(changedAt, retryAt, clock.instant());
+        }
+        case Ready() -> {
+          server.finish(account, order.getUrl(), order.getKey());
+          return Pauses.nextLook(changedAt, null, clock.instant());
+        }
+        case Issued(var chain) -> accept(chain);
+      }
+      return null;
+    }
+
+    private void trigger() throws AcmeFailure, ExecutionException, InterruptedException {
+      var silent = nodes.await(certificate.getVersion().getIndex(), PATIENCE);
+      if (!silent.isEmpty()) {
+        LOG.warn("the nodes {} have not confirmed the challenge for {}", silent, host);
+      }
+      server.trigger(account, order.getUrl());
+      save(next -> next.getOrderBuilder().setTriggeredAt(Times.timestamp(clock.instant())));
+    }
+
+    private void accept(List<X509Certificate> chain)
+        throws AcmeFailure, ExecutionException, InterruptedException {
+      var keys = Pem.keyPair(order.getKey());
+      var bundle = new CertificateBundle(chain, keys.getPrivate());
+      if (chain.isEmpty()
+          || !Arrays.equals(
+              chain.getFirst().getPublicKey().getEncoded(), keys.getPublic().getEncoded())
+          || !bundle.covers(host)) {
+        throw new AcmeFailure(Kind.INVALID, "the CA's certificate is for another key or name");
+      }
+      if (!now.isBefore(bundle.notAfter())) {
+        throw new AcmeFailure(Kind.INVALID, "by the leader's clock, its certificate has expired");
+      }
+      var issued = bundle.issued(RouteTls.ROUTE_TLS_ACME, order.getDirectory());
+      var done =
+          CertificateOrder.newBuilder()
+              .setDirectory(order.getDirectory())
+              .setNextAttemptAt(Times.timestamp(Pauses.afterSuccess(bundle.notAfter(), now)));
+      save(next -> next.setIssued(issued).setOrder(done));
+      LOG.info("the CA issued a certificate for {}, valid until {}", host, bundle.notAfter());
+    }
+
+    private void askForHint() throws ExecutionException, InterruptedException {
+      var issued = certificate.getIssued().toBuilder();
+      var asked = order.toBuilder().setHintAt(Times.timestamp(now.plus(Duration.ofDays(1))));
+      try {
+        var hint = server.hint(issued.getChain()).orElse(null);
+        if (hint != null) {
+          issued.setRenewAt(Times.timestamp(Pauses.renewal(hint, certificate.getIssued())));
+          asked.setHintAt(Times.timestamp(Pauses.nextHint(hint, now)));
+        }
+      } catch (AcmeFailure failure) {
+        LOG.debug("no hint for {}: {}", host, Problems.words(failure, agenda.state()));
+        asked.setHintAt(Times.timestamp(now.plus(Duration.ofHours(1))));
+      }
+      save(next -> next.setIssued(issued).setOrder(asked));
+    }
+
+    void record(AcmeFailure failure) throws ExecutionException, InterruptedException {
+      var kind = failure.kind;
+      var failed =
+          order.toBuilder()
+              .setFailures(order.getFailures() + 1)
+              .setFailedChecks(order.getFailedChecks() + (kind == Kind.INVALID ? 1 : 0))
+              .setProblem(Problems.words(failure, agenda.state()))
+              .setSettings(
+                  kind == Kind.INVALID || kind == Kind.RATE_LIMITED ? "" : agenda.settings());
+      if (kind == Kind.INVALID || kind == Kind.NO_ORDER || kind == Kind.NO_ACCOUNT) {
+        failed.clearUrl().clearKey().clearToken().clearKeyAuthorization().clearTriggeredAt();
+      }
+      var retryAt = Pauses.afterFailure(failure, failed.build(), clock.instant());
+      failed.setNextAttemptAt(Times.timestamp(retryAt));
+      commit(
+          kind == Kind.NO_ACCOUNT ? next -> next.clearKey().clearUrl() : _ -> {},
+          next -> next.setOrder(failed));
+      LOG.warn("no certificate for {}: {}; next try at {}", host, failed.getProblem(), retryAt);
+    }
+
+    private void save(Consumer<Certificate.Builder> edit)
+        throws ExecutionException, InterruptedException {
+      commit(_ -> {}, edit);
+    }
+
+    /// Commits edits to the account and to the certificate, unless what the step has read of them
+    /// is outdated. Other changes of their objects don't matter.
+    private void commit(
+        Consumer<AcmeAccount.Builder> accountEdit, Consumer<Certificate.Builder> edit)
+        throws ExecutionException, InterruptedException {
+      while (true) {
+        var latest = Agenda.of(store.state(), clock.instant());
+        var found =
+            latest == null
+                ? null
+                : latest.state().objects(Kinds.CERTIFICATE).get(certificate.getId());
+        if (latest == null || found == null || !isCurrent(latest, found)) {
+          return;
+        }
+        var edited = found.toBuilder().setOrder(order);
+        edit.accept(edited);
+        var changes =
+            new ArrayList<>(List.of(ChangeSets.update(Kinds.CERTIFICATE, edited.build())));
+        var next = latest.account().toBuilder();
+        accountEdit.accept(next);
+        if (!next.build().equals(latest.account())) {
+          var cluster = Objects.requireNonNull(latest.state().cluster());
+          changes.add(ChangeSets.update(cluster.toBuilder().setAcmeAccount(next).build()));
+        }
+        try {
+          store.propose(ChangeSets.of(latest.now(), changes)).get();
+          return;
+        } catch (ExecutionException e) {
+          if (!(e.getCause() instanceof StoreException.ConflictException)) {
+            throw e;
+          }
+        }
+      }
+    }
+
+    private boolean isCurrent(Agenda latest, Certificate found) {
+      return latest.account().getDirectory().equals(account.getDirectory())
+          && latest.account().getKey().equals(account.getKey())
+          && found.getOrder().equals(certificate.getOrder())
+          && latest.isIssued(found) == agenda.isIssued(certificate);
+    }
+  }
+}

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -147,6 +148,9 @@ final class ConfigAdmission implements KindRules<Config> {
     changes.add(
         ChangeSets.update(kind, config.toBuilder().clearSpec().setSuperseded(true).build()));
     changes.add(creation(state, spec, update.id()));
+    if (kind.equals(Kinds.SECRET)) {
+      RouteSecrets.checkVersion(state, spec, update.now());
+    }
     var versions = versions(state, config);
     var users = services(state).filter(service -> uses(service.getSpec(), versions)).toList();
     for (var user : users) {
@@ -170,12 +174,17 @@ final class ConfigAdmission implements KindRules<Config> {
       throw invalid("secret '%s' is in use by the scheduled backups", config.getSpec().getName());
     }
     var versions = versions(state, config);
+    Predicate<ServiceSpec> needs =
+        spec ->
+            uses(spec, versions)
+                || (kind.equals(Kinds.SECRET)
+                    && RouteSecrets.uses(spec, config.getSpec().getName()));
     var users =
         services(state)
             .filter(
                 service ->
-                    uses(service.getSpec(), versions)
-                        || (uses(service.getPreviousSpec(), versions)
+                    needs.test(service.getSpec())
+                        || (needs.test(service.getPreviousSpec())
                             && ServiceAdmission.isUnderWay(state, service)))
             .map(service -> service.getSpec().getName())
             .sorted()

@@ -73,6 +73,7 @@ final class ServiceAdmission {
     }
     checkPublishedPorts(state, id, spec);
     RouteRules.check(state, id, spec);
+    warnings.addAll(RouteSecrets.check(state, ServiceSpec.getDefaultInstance(), spec, now));
     checkTasks(state, 0, spec);
     if (state.services().size() >= Limits.SERVICES) {
       throw exhausted(
@@ -129,6 +130,7 @@ final class ServiceAdmission {
     checkReplicas(service.getSpec(), spec);
     checkPublishedPorts(state, service.getId(), spec);
     RouteRules.check(state, service.getId(), spec);
+    warnings.addAll(RouteSecrets.check(state, service.getSpec(), spec, now));
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
         request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);

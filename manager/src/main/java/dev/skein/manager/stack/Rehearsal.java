@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.admission.RouteSecrets;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
@@ -70,6 +71,10 @@ final class Rehearsal {
       }
     }
     services();
+    // Hosts may change together with their certificate, so only the routes at the end count.
+    for (var file : definition.getSecretsList()) {
+      problems.check("secret " + file.getSpec().getName(), () -> checkRoutes(first, file));
+    }
     others.stream()
         .map(Service::getId)
         .distinct()
@@ -172,6 +177,14 @@ final class Rehearsal {
       answer.addChanges(update);
     }
     return others;
+  }
+
+  private void checkRoutes(ClusterState first, Config secret) throws Rejection {
+    var present = first.byName(Kinds.SECRET, secret.getSpec().getName());
+    if (present != null && !present.getId().equals(secret.getId())) {
+      var version = Resources.version(scratch.state(), Kinds.SECRET, secret);
+      RouteSecrets.checkVersion(scratch.state(), version.getSpec(), scratch.now());
+    }
   }
 
   private void services() {

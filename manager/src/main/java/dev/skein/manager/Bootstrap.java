@@ -50,8 +50,7 @@ public final class Bootstrap {
     var changes = ChangeSet.newBuilder().setProposedAt(Times.timestamp(now));
     var cluster = state.cluster();
     if (cluster != null && spec.getSerializedSize() > 0) {
-      var changed = cluster.toBuilder();
-      changed.getSpecBuilder().mergeFrom(spec);
+      var changed = cluster.toBuilder().setSpec(merged(cluster.getSpec(), spec));
       changes.addChanges(
           Change.newBuilder().setUpdate(Object.newBuilder().setCluster(changed).build()));
     }
@@ -66,6 +65,19 @@ public final class Bootstrap {
       }
     }
     return changes.build();
+  }
+
+  private static ClusterSpec merged(ClusterSpec before, ClusterSpec given) {
+    var spec = before.toBuilder();
+    var directory = given.getRouting().getAcme().getDirectory();
+    if (!directory.isEmpty() && !directory.equals(before.getRouting().getAcme().getDirectory())) {
+      // Another CA has other terms.
+      spec.getRoutingBuilder().getAcmeBuilder().clearAgreeTerms();
+    }
+    if (given.getRouting().getTrustedProxiesCount() > 0) {
+      spec.getRoutingBuilder().clearTrustedProxies();
+    }
+    return spec.mergeFrom(given).build();
   }
 
   private static Change create(Object object) {

@@ -1,0 +1,53 @@
+package dev.skein.manager;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.model.Features;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+class BootstrapTest {
+
+  private static final String FIRST = "https://first.test/directory";
+  private static final String SECOND = "https://second.test/directory";
+
+  private static ClusterSpec spec(String directory, boolean agreed, String proxy) {
+    var spec = ClusterSpec.newBuilder();
+    var routing = spec.getRoutingBuilder().addTrustedProxies(proxy);
+    routing.getAcmeBuilder().setDirectory(directory).setAgreeTerms(agreed);
+    return spec.build();
+  }
+
+  private static RoutingConfig recovered(String directory, boolean agreed) {
+    var store = new InMemoryStore();
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM);
+    cluster.setSpec(spec(FIRST, true, "10.0.0.1"));
+    store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build())));
+    var given = spec(directory, agreed, "10.0.0.2");
+    return Bootstrap.aloneAgain(store.state(), given, Node.getDefaultInstance(), Instant.EPOCH)
+        .getChanges(0)
+        .getUpdate()
+        .getCluster()
+        .getSpec()
+        .getRouting();
+  }
+
+  @Test
+  void theAgreementHoldsForOneDirectory() {
+    assertThat(recovered("", false).getAcme().getAgreeTerms()).isTrue();
+    assertThat(recovered(FIRST, false).getAcme().getAgreeTerms()).isTrue();
+    assertThat(recovered(SECOND, false).getAcme().getAgreeTerms()).isFalse();
+    assertThat(recovered(SECOND, true).getAcme().getAgreeTerms()).isTrue();
+  }
+
+  @Test
+  void givenProxiesReplaceTheFormerOnes() {
+    assertThat(recovered("", false).getTrustedProxiesList()).containsExactly("10.0.0.2");
+  }
+}

@@ -1,6 +1,6 @@
 package dev.skein.manager.session.routing;
 
-import dev.skein.model.FilterValue;
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.state.ClusterState;
@@ -78,12 +78,10 @@ public final class RoutingFeed {
     tell(nodeId, content.complete());
   }
 
+  /// The level is the session's, as for the mesh's table: the stored one may lag behind.
   private boolean serves(String nodeId) {
     var node = state.node(nodeId);
-    var cluster = state.cluster();
-    var label = cluster == null ? "" : cluster.getSpec().getRouting().getNodeLabel();
-    return node != null
-        && (label.isEmpty() || FilterValue.hasLabel(node.getSpec().getLabelsMap(), label));
+    return node != null && ClusterRoutes.isChosen(state, node);
   }
 
   private void tell(String nodeId, List<RoutingUpdate> parts) {

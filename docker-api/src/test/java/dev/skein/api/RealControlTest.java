@@ -48,6 +48,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
@@ -164,6 +165,45 @@ class RealControlTest {
     assertThat(docker.ok("swarm", "ca")).contains("BEGIN CERTIFICATE");
     assertThat(docker.ok("info", "-f", "{{len .Swarm.Cluster.TLSInfo.CertIssuerPublicKey}}"))
         .isEqualTo("91");
+  }
+
+  @Test
+  void aViewerGetsTheRoutesRootBeforeTheFirstRouteAndAlwaysTheSame() throws Exception {
+    api.node.role = UserRole.USER_ROLE_VIEWER;
+    try (var client = api.connect()) {
+      var root = client.get("/skein/v1/routes/ca").body();
+      assertThat(root).contains("BEGIN CERTIFICATE").doesNotContain("PRIVATE KEY");
+      var index = store.state().index();
+      assertThat(client.get("/skein/v1/routes/ca").body()).isEqualTo(root);
+      assertThat(store.state().index()).isEqualTo(index);
+      assertThat(client.get("/skein/v1/routes").body().strip()).isEqualTo("{\"Routes\":[]}");
+    }
+    api.node.role = UserRole.USER_ROLE_ADMIN;
+  }
+
+  @Test
+  void routesAreListedAcrossPages() throws Exception {
+    try (var client = api.connect()) {
+      for (var service = 0; service < 11; service++) {
+        var routes = new StringJoiner(",");
+        for (var i = 0; i < 10; i++) {
+          routes.add(
+              "{\"Host\":\"s%d.example.com\",\"Path\":\"/p%d\",\"TargetPort\":80}"
+                  .formatted(service, i));
+        }
+        var spec =
+            "{\"Name\":\"s%d\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}},\"Routes\":[%s]}"
+                .formatted(service, routes);
+        index(client.request("POST", "/services/create", spec));
+      }
+      var listed = JsonParser.parseString(client.get("/skein/v1/routes").body()).getAsJsonObject();
+      assertThat(listed.getAsJsonArray("Routes")).hasSize(110);
+      assertThat(listed.getAsJsonArray("Routes").get(0).toString())
+          .contains(
+              "\"URL\":\"https://s0.example.com/p0\"",
+              "\"HealthyReplicas\":0,\"WantedReplicas\":1,\"TLS\":\"acme\"",
+              "skein swarm update --acme-agree-terms");
+    }
   }
 
   @Test

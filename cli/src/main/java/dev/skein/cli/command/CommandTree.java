@@ -8,6 +8,7 @@ import dev.skein.cli.command.image.ImageCommands;
 import dev.skein.cli.command.image.LoginCommands;
 import dev.skein.cli.command.network.NetworkCommands;
 import dev.skein.cli.command.node.NodeCommands;
+import dev.skein.cli.command.route.RouteCommands;
 import dev.skein.cli.command.service.ServiceCommands;
 import dev.skein.cli.command.service.ServiceLogs;
 import dev.skein.cli.command.stack.StackCommands;
@@ -44,6 +45,7 @@ final class CommandTree {
             new Entry("network", "Manage networks", NetworkCommands::group),
             new Entry("service", "Manage services", ServiceCommands::group),
             new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
+            new Entry("route", "Show routes and their certificates", RouteCommands::group),
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),

@@ -14,6 +14,8 @@ import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteSummary;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSample;
 import dev.skein.proto.v1.SlotProgress;
@@ -92,6 +94,7 @@ public final class Train {
           "network create net",
           "network ls",
           "network rm net",
+          "route ls",
           "secret ls",
           "secret rm key",
           "config create key /proc/version",
@@ -231,6 +234,8 @@ public final class Train {
                   .addNodes(NodeSample.newBuilder().setUsage(NodeUsage.getDefaultInstance()))
                   .addTasks(TaskSample.newBuilder().setUsage(TaskStats.getDefaultInstance()))
                   .addServices(ServiceSample.getDefaultInstance()));
+      case "/skein/v1/routes" ->
+          binary(RouteList.newBuilder().addRoutes(RouteSummary.getDefaultInstance()));
       case "/skein/v1/doctor" ->
           binary(
               Diagnosis.newBuilder().addFindings(Diagnosis.Finding.newBuilder().setPassed(true)));

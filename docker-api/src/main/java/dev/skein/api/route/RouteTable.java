@@ -30,6 +30,7 @@ import dev.skein.api.route.image.RegistryRoutes;
 import dev.skein.api.route.network.NetworkRoutes;
 import dev.skein.api.route.service.ConfigRoutes;
 import dev.skein.api.route.service.ConvergenceRoutes;
+import dev.skein.api.route.service.HostRoutes;
 import dev.skein.api.route.service.RearrangeRoutes;
 import dev.skein.api.route.service.ServiceRoutes;
 import dev.skein.api.route.service.StackRoutes;
@@ -87,6 +88,7 @@ public final class RouteTable {
     table.addAll(new ServiceRoutes(client, node, names).operations());
     table.addAll(new ConvergenceRoutes(client).operations());
     table.addAll(new StackRoutes(client).operations());
+    table.addAll(new HostRoutes(client).operations());
     table.addAll(new UpgradeRoutes(client).operations());
     table.addAll(tasks.operations());
     table.addAll(new ImageRoutes(node, images, clock).operations());

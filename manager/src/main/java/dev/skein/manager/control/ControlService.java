@@ -1,5 +1,6 @@
 package dev.skein.manager.control;
 
+import dev.skein.manager.admission.CreateRouteAuthority;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.RearrangeAdmission;
@@ -9,6 +10,7 @@ import dev.skein.manager.query.Listing;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.explain.Convergence;
+import dev.skein.manager.query.explain.RouteListing;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
@@ -34,6 +36,7 @@ import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.LeadNodeResponse;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
+import dev.skein.proto.v1.ListRoutesRequest;
 import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
@@ -46,6 +49,9 @@ import dev.skein.proto.v1.RemoveObjectResponse;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RemoveServiceResponse;
 import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteRoot;
+import dev.skein.proto.v1.RouteRootRequest;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.StackHistory;
 import dev.skein.proto.v1.StackList;
@@ -456,6 +462,32 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
     Answer.to(observer, () -> StackViews.history(Answer.await(store.read()), request.getName()));
+  }
+
+  // ---- Routes
+
+  @Override
+  public void listRoutes(ListRoutesRequest request, StreamObserver<RouteList> observer) {
+    stream(
+        observer,
+        stream -> {
+          for (var page : RouteListing.pages(Answer.await(store.read()), clock.instant())) {
+            stream.send(page);
+          }
+        });
+  }
+
+  @Override
+  public void getRouteRoot(RouteRootRequest request, StreamObserver<RouteRoot> observer) {
+    Answer.to(
+        observer,
+        () -> {
+          if (!Lookup.cluster(Answer.await(store.read())).hasRouteAuthority()) {
+            var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
+          }
+          var authority = Lookup.cluster(store.state()).getRouteAuthority();
+          return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
+        });
   }
 
   /// Commits a mutation, then answers. Doesn't block.

@@ -1,0 +1,90 @@
+package dev.skein.cli.command.route;
+
+import com.google.protobuf.Message;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Entry;
+import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
+import dev.skein.cli.framework.Flag;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteRoot;
+import dev.skein.proto.v1.RouteSummary;
+import java.io.IOException;
+import java.util.List;
+
+/// `skein route …`
+public final class RouteCommands {
+  private static final String PATH = "/skein/v1/routes";
+
+  private RouteCommands() {}
+
+  public static Group group() {
+    return new Group(
+        "Show the routes by host name and their certificates",
+        List.of(
+            new Entry("ls", List.of("list"), "List the routes", RouteCommands::ls),
+            new Entry("ca", "Print the root of the internal certificates", RouteCommands::ca)));
+  }
+
+  private static Leaf ls() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "List the routes of all services, with their healthy replicas and their certificates."
+                + " 'skein service explain' says why a certificate is missing.")
+        .flags(Filters.FORMAT, Flag.bool("quiet", 'q', "Print only hosts and paths"))
+        .examples("skein route ls", "skein route ls --format '{{.URL}} {{.Problem}}'")
+        .readOnly()
+        .calls(RouteCommands::list);
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var listing =
+        new Listing<RouteSummary>(
+                "{{.Route}}\t{{.Service}}\t{{.Replicas}}\t{{.Certificate}}", "Route")
+            .field("Route", route -> route.getHost() + route.getPath())
+            .field("Service", RouteSummary::getServiceName)
+            .field("Replicas", each -> each.getHealthyReplicas() + "/" + each.getWantedReplicas())
+            .field("Certificate", RouteSummary::getCertificate)
+            .field("URL", RouteSummary::getUrl)
+            .field("Problem", RouteSummary::getProblem)
+            .addAll(get(client, PATH, RouteList.getDefaultInstance()).getRoutesList());
+    return Filters.print(context, arguments, listing.sortBy("Route"));
+  }
+
+  private static Leaf ca() {
+    return Leaf.of(
+            "",
+            "Print the root certificate of the cluster's own authority for routes, in PEM. Clients"
+                + " that trust it accept the hosts with an internal certificate.")
+        .examples("skein route ca > skein-routes.crt")
+        .readOnly()
+        .calls(
+            (context, _, client) -> {
+              var root = get(client, PATH + "/ca", RouteRoot.getDefaultInstance());
+              context.out().print(root.getCertificate());
+              return ExitCode.SUCCESS;
+            });
+  }
+
+  private static <M extends Message> M get(EngineClient client, String target, M prototype)
+      throws IOException {
+    try {
+      return new TypedClient(client).get(target, prototype);
+    } catch (ApiException e) {
+      if (e.status() == 404 && "page not found".equals(e.getMessage())) {
+        throw new FailureException(
+            "This daemon is too old for `skein route`: upgrade the cluster.");
+      }
+      throw e;
+    }
+  }
+}

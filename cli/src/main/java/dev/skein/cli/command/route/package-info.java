@@ -1,0 +1,5 @@
+/// `skein route`.
+@NullMarked
+package dev.skein.cli.command.route;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,40 @@
+package dev.skein.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class RouteCommandsTest {
+  private static final String ROUTES =
+      """
+      {"Routes": [
+        {"Host": "b.test", "Path": "/api", "URL": "https://b.test/api", "ServiceName": "api",
+         "HealthyReplicas": 2, "WantedReplicas": 3, "Certificate": "internal, until 2027-03-26"},
+        {"Host": "a.test", "ServiceName": "web", "Certificate": "off", "Problem": "x\\u001b[2J"}]}
+      """;
+
+  @Test
+  void routesAreListedByHost() throws IOException {
+    try (var skein = new CommandLineFixture()) {
+      skein.on("GET /skein/v1/routes", ROUTES);
+
+      assertThat(skein.run("route", "ls").out().replaceAll("  +", "|").lines())
+          .containsExactly(
+              "ROUTE|SERVICE|REPLICAS|CERTIFICATE",
+              "a.test|web|0/0|off",
+              "b.test/api|api|2/3|internal, until 2027-03-26");
+      assertThat(skein.run("route", "ls", "-q").out()).isEqualTo("a.test\nb.test/api\n");
+      assertThat(skein.run("route", "ls", "--format", "{{.URL}}{{.Problem}}").out().lines())
+          .containsExactly("x\\u001b[2J", "https://b.test/api");
+    }
+  }
+
+  @Test
+  void anOlderDaemonIsNamedAsTheCause() throws IOException {
+    try (var skein = new CommandLineFixture()) {
+      assertThat(skein.run("route", "ls").err()).contains("too old for `skein route`");
+      assertThat(skein.run("route", "ca").err()).contains("too old for `skein route`");
+    }
+  }
+}

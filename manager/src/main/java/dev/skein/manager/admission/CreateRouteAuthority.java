@@ -1,0 +1,33 @@
+package dev.skein.manager.admission;
+
+import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.member.ca.RouteIssuer;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.List;
+
+/// Gives the cluster its own authority for routes, unless it has one.
+public record CreateRouteAuthority(Instant now) implements Mutation.WithRules {
+  @Override
+  public Admitted decide(ClusterState state) throws Rejection {
+    var cluster = Lookup.cluster(state);
+    if (cluster.hasRouteAuthority()) {
+      return new Admitted(cluster.getId(), List.of(), List.of());
+    }
+    var authority = RouteIssuer.create(cluster.getId(), now, new SecureRandom());
+    return Admitted.of(
+        cluster.getId(),
+        ChangeSets.update(cluster.toBuilder().setRouteAuthority(authority).build()));
+  }
+
+  /// Whoever may see the root may ask for it first.
+  @Override
+  public UserRole role() {
+    return UserRole.USER_ROLE_VIEWER;
+  }
+}

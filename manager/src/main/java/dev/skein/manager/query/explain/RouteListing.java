@@ -1,0 +1,59 @@
+package dev.skein.manager.query.explain;
+
+import dev.skein.manager.fact.CertificateStatus;
+import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.model.Routes;
+import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteList;
+import dev.skein.proto.v1.RouteSummary;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.stream.Gatherers;
+
+/// Lists the routes with their replicas and certificates. Pure.
+public final class RouteListing {
+  /// With the longest names and problems, a page stays below 1 MiB.
+  private static final int PAGE_ROUTES = 100;
+
+  private RouteListing() {}
+
+  public static List<RouteList> pages(ClusterState state, Instant now) {
+    var services = new HashMap<String, ExplainServiceResponse>();
+    return ClusterRoutes.all(state).stream()
+        .map(
+            entry -> {
+              var service =
+                  services.computeIfAbsent(
+                      entry.service().getId(),
+                      _ -> ServiceExplanation.withoutRefusals(state, entry.service(), now));
+              return summary(state, service, entry.route(), now);
+            })
+        .gather(Gatherers.windowFixed(PAGE_ROUTES))
+        .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
+        .toList();
+  }
+
+  private static RouteSummary summary(
+      ClusterState state, ExplainServiceResponse service, Route route, Instant now) {
+    var status = CertificateStatus.of(state, route, now);
+    var summary =
+        RouteSummary.newBuilder()
+            .setHost(route.getHost())
+            .setPath(route.getPath())
+            .setUrl(Routes.url(ClusterRoutes.config(state), route))
+            .setServiceId(service.getServiceId())
+            .setServiceName(service.getServiceName())
+            .setHealthyReplicas(service.getAchievedTasks())
+            .setWantedReplicas(service.getWantedTasks())
+            .setTls(Routes.tls(route))
+            .setCertificate(status.brief())
+            .setProblem(status.problem());
+    if (status.issued() != null) {
+      summary.setNotAfter(status.issued().getNotAfter());
+    }
+    return summary.build();
+  }
+}

@@ -61,6 +61,9 @@ services:
       placement_strategy: binpack
       volume_roaming: true
       ports: [{target: 80, app: http, max_rate: 5}]
+      routes:
+        - shop.localhost:80
+        - {host: "*.example.com", path: /api, port: 81, certificate: key, basic_auth: key, allow: [10.0.0.0/8, "::1"], idle_timeout: 0s}
   db:
     image: postgres:17
     network_mode: host

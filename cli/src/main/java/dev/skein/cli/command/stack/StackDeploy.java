@@ -14,17 +14,23 @@ import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Failures;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.manager.admission.RouteLabels;
+import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.StackService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -124,7 +130,36 @@ final class StackDeploy {
         request.getContent().getServicesList().stream().map(each -> each.getSpec().getName());
     DevClusterFinder.portWarnings(client.endpoint(), context.environment(), services.toList())
         .forEach(context::warn);
+    if (code == ExitCode.SUCCESS
+        && !arguments.is("quiet")
+        && !arguments.is("detach")
+        && hasRoutes(request)) {
+      printUrls(context, stack);
+    }
     return code;
+  }
+
+  private static boolean hasRoutes(DeployStackRequest request) {
+    return request.getContent().getServicesList().stream()
+        .map(StackService::getSpec)
+        .anyMatch(
+            spec ->
+                spec.getRoutesCount() > 0
+                    || spec.getLabelsMap().keySet().stream().anyMatch(RouteLabels::isKey));
+  }
+
+  private static void printUrls(CommandContext context, String stack) {
+    try (var client = context.client()) {
+      var cluster = new TypedClient(client).get("/swarm", Cluster.getDefaultInstance());
+      for (var service : Stacks.services(client, stack)) {
+        for (var route : service.getSpec().getRoutesList()) {
+          var url = Routes.url(cluster.getSpec().getRouting(), route);
+          context.announce(service.getSpec().getName() + " is at " + url);
+        }
+      }
+    } catch (IOException e) {
+      context.warn("the routes can't be listed: " + Failures.message(e));
+    }
   }
 
   /// The notes say what has become of mounts, which is news only once.

@@ -109,6 +109,7 @@ final class Converter {
     networks.map(service, spec);
     mounts.map(service, spec);
     SkeinKeys.map(service, spec);
+    spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
     return own.isEmpty() ? spec : spec.putLabels(ComposeOnly.LABEL, String.join(":", own));
   }

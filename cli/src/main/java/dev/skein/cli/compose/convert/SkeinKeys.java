@@ -59,6 +59,7 @@ final class SkeinKeys {
                 "progress_deadline",
                 "restart_backoff",
                 "rollback_progress_deadline",
+                "routes",
                 "runtime",
                 "schedule",
                 "volume_roaming");

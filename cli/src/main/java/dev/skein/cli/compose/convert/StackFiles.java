@@ -49,11 +49,7 @@ final class StackFiles {
     for (var given : service.get(declared.name()).items()) {
       var source = given.get("source").text();
 
-      var object = declared.get(source);
-      var name = namespace.name(object);
-      if (!Namespace.isExternal(object)) {
-        add(object, name);
-      }
+      var name = use(source);
       // The short form has the full path in a project, and only the name from Docker's client.
       var target = given.get("target").textOr(source);
       var isUsual = declared.name().equals("secrets") && target.equals("/run/secrets/" + source);
@@ -69,13 +65,17 @@ final class StackFiles {
     return references;
   }
 
-  private void add(Setting object, String name) {
-    if (read.add(object.name())) {
+  /// Makes the one with this key part of the stack, and returns its name in the cluster.
+  String use(String key) {
+    var object = declared.get(key);
+    var name = namespace.name(object);
+    if (!Namespace.isExternal(object) && read.add(key)) {
       var spec = spec(object, name);
       if (!used.computeIfAbsent(name, _ -> spec).equals(spec)) {
         object.error("another one is named " + name + " too, and differs: rename one");
       }
     }
+    return name;
   }
 
   private static String owner(Setting id) {

@@ -193,11 +193,16 @@ final class Declarations {
             .put("labels", labels(options)));
   }
 
+  /// The key of a secret; "" for none.
+  String secret(String name) {
+    return name.isEmpty() ? "" : secrets.declare(name, external());
+  }
+
   List<Object> secrets(Fields container) {
     var references = new ArrayList<Object>();
     for (var secret : container.each("Secrets")) {
       secret.take("SecretID");
-      var key = secrets.declare(secret.text("SecretName"), external());
+      var key = secret(secret.text("SecretName"));
       var reference = reference(key, secret.at("File").without("Name", key));
       references.add(reference.json().size() == 1 ? key : reference);
     }

@@ -3,12 +3,15 @@ package dev.skein.cli.compose.export;
 import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonElement;
+import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.read.ProjectPrinter;
 import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.RouteText;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Dependency;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.StackService;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -143,7 +146,22 @@ public final class Export {
     MountFields.map(spec, service, declared);
     service.put("secrets", declared.secrets(container)).put("configs", declared.configs(container));
     DeployFields.map(spec, checked, service, own, declared.labels(spec));
-    return service.put("x-skein", own);
+    return service.put("x-skein", own.put("routes", routes(spec)));
+  }
+
+  /// Those that no label makes.
+  private List<String> routes(Fields spec) {
+    var texts = new ArrayList<String>();
+    for (var each : spec.each("Routes")) {
+      var route = ProtoJson.fromAnswer(each.json(), Route.getDefaultInstance()).toBuilder();
+      if (!route.getFromLabel()) {
+        route.setCertificateSecret(declared.secret(route.getCertificateSecret()));
+        route.setBasicAuthSecret(declared.secret(route.getBasicAuthSecret()));
+        texts.add(RouteText.format(route.build()));
+      }
+    }
+    spec.take("Routes");
+    return texts;
   }
 
   private static Block dependencies(List<Dependency> all, Map<String, String> keys) {

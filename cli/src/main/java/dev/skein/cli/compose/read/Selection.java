@@ -15,11 +15,17 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Narrows a project to some of its services, and to what they use.
 public final class Selection {
   static final List<String> SECTIONS =
       List.of("networks", "volumes", "secrets", "configs", "models");
+
+  /// An option of a route that names a secret. The rest of the route may still have variables.
+  private static final Pattern ROUTE_SECRET =
+      Pattern.compile("(?i)(?:^|,)\\s*(?:certificate|basic[-_]auth)\\s*=\\s*([\\w.-]+)\\s*(?=,|$)");
 
   private Selection() {}
 
@@ -78,6 +84,21 @@ public final class Selection {
         references.add(name);
       }
     }
+    if (section.equals("secrets")) {
+      addRouteSecrets(child(service, "x-skein", "routes"), "", references);
+    }
     return references;
+  }
+
+  /// @param option `KEY=` within a route that is a mapping
+  private static void addRouteSecrets(@Nullable Value value, String option, List<Scalar> names) {
+    items(value).forEach(item -> addRouteSecrets(item, option, names));
+    entries(value).forEach((key, inner) -> addRouteSecrets(inner, key + "=", names));
+    if (value instanceof Scalar scalar) {
+      ROUTE_SECRET
+          .matcher(option + scalar.text())
+          .results()
+          .forEach(found -> names.add(new Scalar(scalar.place(), found.group(1))));
+    }
   }
 }

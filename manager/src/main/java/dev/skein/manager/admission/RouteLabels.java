@@ -12,10 +12,14 @@ import java.util.List;
 
 /// Makes routes of the labels `skein.route` and `skein.route.NAME`, for clients that know no
 /// routes.
-final class RouteLabels {
+public final class RouteLabels {
   private static final String KEY = "skein.route";
 
   private RouteLabels() {}
+
+  public static boolean isKey(String key) {
+    return key.equals(KEY) || key.startsWith(KEY + ".");
+  }
 
   /// The spec with the routes of its labels, and with the ports for all its routes. A label that
   /// made no route when it was set stays a mere label until it changes.
@@ -26,17 +30,14 @@ final class RouteLabels {
       throws Rejection {
     var routes = new ArrayList<>(spec.getRoutesList());
     routes.removeIf(Route::getFromLabel);
-    var keys =
-        spec.getLabelsMap().keySet().stream()
-            .filter(key -> key.equals(KEY) || key.startsWith(KEY + "."))
-            .sorted()
-            .toList();
+    var keys = spec.getLabelsMap().keySet().stream().filter(RouteLabels::isKey).sorted().toList();
     for (var key : keys) {
       var text = spec.getLabelsOrThrow(key);
       var name = "label " + UserText.oneLine(key);
       if (level < Feature.FEATURE_MACHINES_VALUE) {
         warnings.add(name + " makes no route: update skein on all managers, then set it again");
-      } else if (text.equals(before.getLabelsMap().get(key)) && !isInForce(before, text)) {
+      } else if (text.equals(before.getLabelsMap().get(key))
+          && !makesOneOf(before.getRoutesList(), text)) {
         warnings.add(name + " makes no route: if it should, remove it and add it again");
       } else {
         try {
@@ -50,7 +51,7 @@ final class RouteLabels {
   }
 
   /// As [#applied], for a spec that admission has yet to judge.
-  static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
+  public static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
     try {
       return applied(level, before, spec, new ArrayList<>());
     } catch (Rejection wrongLabel) {
@@ -58,9 +59,23 @@ final class RouteLabels {
     }
   }
 
-  private static boolean isInForce(ServiceSpec spec, String text) {
+  /// The spec without these routes, and without the labels that have made them.
+  public static ServiceSpec without(ServiceSpec spec, List<Route> routes) {
+    var rest = spec.toBuilder().clearRoutes();
+    spec.getRoutesList().stream().filter(each -> !routes.contains(each)).forEach(rest::addRoutes);
+    spec.getLabelsMap()
+        .forEach(
+            (key, text) -> {
+              if (isKey(key) && makesOneOf(routes, text)) {
+                rest.removeLabels(key);
+              }
+            });
+    return rest.build();
+  }
+
+  private static boolean makesOneOf(List<Route> routes, String text) {
     try {
-      return spec.getRoutesList().contains(route(text));
+      return routes.contains(route(text));
     } catch (IllegalArgumentException noRoute) {
       return false;
     }

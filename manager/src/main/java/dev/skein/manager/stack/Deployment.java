@@ -262,7 +262,7 @@ final class Deployment {
     if (member.health() == null) {
       return status.getName()
           + " "
-          + (status.getMessage().isEmpty() ? "waits for a port" : status.getMessage());
+          + (status.getMessage().isEmpty() ? "waits for a port or a route" : status.getMessage());
     }
     return "%s has %d of %d tasks%s"
         .formatted(

@@ -18,6 +18,8 @@ import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackService;
@@ -86,11 +88,11 @@ final class Draft {
           .filter(each -> !listed.containsKey(each))
           .forEach(each -> problems.add("service " + each, "the file has no such service"));
     }
-    var tasks = chosen.values().stream().map(each -> each.getSpec().getTaskTemplate()).toList();
+    var users = chosen.values().stream().map(StackService::getSpec).toList();
     var running = Definitions.ofRunning(state, name).build();
-    addNetworks(tasks, running);
-    addFiles(Kinds.SECRET, content.getSecretsList(), tasks, running, definition::addSecrets);
-    addFiles(Kinds.CONFIG, content.getConfigsList(), tasks, running, definition::addConfigs);
+    addNetworks(users.stream().map(ServiceSpec::getTaskTemplate).toList(), running);
+    addFiles(Kinds.SECRET, content.getSecretsList(), users, running, definition::addSecrets);
+    addFiles(Kinds.CONFIG, content.getConfigsList(), users, running, definition::addConfigs);
 
     var services = new LinkedHashMap<String, StackService>();
     chosen.forEach((key, each) -> services.put(key, defined(each)));
@@ -166,7 +168,7 @@ final class Draft {
   private void addFiles(
       Kind<Config> kind,
       List<ConfigSpec> specs,
-      List<TaskSpec> tasks,
+      List<ServiceSpec> users,
       StackDefinition running,
       Consumer<Config> add) {
     var listed = byName(kind, specs, ConfigSpec::getName);
@@ -176,12 +178,7 @@ final class Draft {
         files.put(present.getSpec().getName(), present);
       }
     }
-    var used =
-        tasks.stream()
-            .flatMap(task -> FileReference.of(task).stream())
-            .filter(file -> Kinds.of(file).equals(kind))
-            .map(FileReference::name)
-            .collect(Collectors.toSet());
+    var used = users.stream().flatMap(spec -> namesUsed(spec, kind)).collect(Collectors.toSet());
     for (var given : listed.values()) {
       if (request.getOnlyCount() == 0 || used.contains(given.getName())) {
         var spec = given.toBuilder().putLabels(Stacks.LABEL, name).build();
@@ -190,6 +187,17 @@ final class Draft {
       }
     }
     files.values().forEach(add);
+  }
+
+  /// The names of the secrets or configs that a service's tasks and routes use.
+  private static Stream<String> namesUsed(ServiceSpec spec, Kind<Config> kind) {
+    var routes = kind.equals(Kinds.SECRET) ? spec.getRoutesList() : List.<Route>of();
+    return Stream.concat(
+        FileReference.of(spec.getTaskTemplate()).stream()
+            .filter(file -> Kinds.of(file).equals(kind))
+            .map(FileReference::name),
+        routes.stream()
+            .flatMap(each -> Stream.of(each.getCertificateSecret(), each.getBasicAuthSecret())));
   }
 
   /// The id of a version with this data: the present one, one that a revision keeps, or a new one.

@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
@@ -10,6 +11,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.Features;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mode;
@@ -78,7 +80,9 @@ final class ServiceStep {
         running == null
             ? ServiceSpec.getDefaultInstance()
             : Definitions.withNetworkNames(state, running.getSpec());
+    var level = Features.level(state.cluster());
     if (running == null) {
+      spec = RouteLabels.expected(level, present, spec);
       action = Action.CREATE;
       return;
     }
@@ -89,6 +93,7 @@ final class ServiceStep {
       return;
     }
     spec = keeping(present, ShippedMounts.kept(present, spec, false, keptBinds));
+    spec = RouteLabels.expected(level, present, spec);
     var health = new ServiceHealth(state, running, now);
     var follows =
         wanted.getDependsOnList().stream()

@@ -10,6 +10,7 @@ import dev.skein.manager.fact.TaskContent;
 import dev.skein.model.GoDuration;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Ports;
+import dev.skein.model.Routes;
 import dev.skein.model.ServiceCounts;
 import dev.skein.model.Sha256;
 import dev.skein.model.SpecDefaults;
@@ -21,6 +22,7 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.SecretReference;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Ulimit;
@@ -142,14 +144,16 @@ final class SpecDiff {
 
   private static Map<String, String> flattened(Message spec) {
     var diff = new SpecDiff();
-    diff.addFields(
-        "",
-        spec instanceof ServiceSpec service
-            ? SpecDefaults.inserted(ServiceCounts.filled(service)).toBuilder()
-                .clearShippedFrom()
-                .build()
-            : spec);
+    diff.addFields("", spec instanceof ServiceSpec service ? compared(service) : spec);
     return diff.values;
+  }
+
+  /// With its defaults, and without what admission derives from the rest.
+  private static ServiceSpec compared(ServiceSpec given) {
+    var spec = SpecDefaults.inserted(ServiceCounts.filled(given)).toBuilder();
+    spec.clearShippedFrom().clearRoutes().getEndpointSpecBuilder().clearRoutePorts();
+    given.getRoutesList().stream().filter(route -> !route.getFromLabel()).forEach(spec::addRoutes);
+    return spec.build();
   }
 
   private void addFields(String prefix, Message message) {
@@ -209,6 +213,7 @@ final class SpecDiff {
   private static String key(Object element, int index) {
     return switch (element) {
       case PortConfig port -> Ports.text(Ports.protocol(port), port.getTargetPort());
+      case Route route -> Routes.address(route);
       case MountSpec mount -> mount.getTarget();
       case SecretReference secret -> secret.getFile().getName();
       case ConfigReference config -> config.getFile().getName();

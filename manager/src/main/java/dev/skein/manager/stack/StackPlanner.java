@@ -5,6 +5,8 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.RouteLabels;
+import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.Dirty;
@@ -15,9 +17,11 @@ import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.Wake;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Ports;
+import dev.skein.model.Routes;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
@@ -235,25 +239,46 @@ public final class StackPlanner implements Planner {
       return revision.getRemovalsList().contains(service.getSpec().getName());
     }
 
-    /// Another service of the stack that has yet to give up a port that the step needs.
+    /// Another service of the stack that has yet to give up a port or a route that the step needs.
     private @Nullable Service portHolder(ServiceStep step) {
-      if (step.spec().getEndpointSpec().getPortsCount() == 0) {
+      if (step.spec().getEndpointSpec().getPortsCount() + step.spec().getRoutesCount() == 0) {
         return null;
       }
       for (var other : Stacks.members(scratch.state(), Kinds.SERVICE, name).values()) {
         if (!other.getSpec().getName().equals(step.spec().getName())
-            && Stream.concat(
-                    other.getSpec().getEndpointSpec().getPortsList().stream(),
-                    other.getEndpoint().getPortsList().stream())
-                .anyMatch(port -> needs(step, port, other))) {
+            && (!routesInTheWay(other, step).isEmpty()
+                || Stream.concat(
+                        other.getSpec().getEndpointSpec().getPortsList().stream(),
+                        other.getEndpoint().getPortsList().stream())
+                    .anyMatch(port -> needs(step, port, other)))) {
           return other;
         }
       }
       return null;
     }
 
+    private List<Route> routesInTheWay(Service holder, ServiceStep step) {
+      var wanted = step.spec();
+      var addresses = wanted.getRoutesList().stream().map(Routes::address).toList();
+      var all = wanted.getEndpointSpec().getPortsList().stream().anyMatch(this::isOfRoutes);
+      return holder.getSpec().getRoutesList().stream()
+          .filter(
+              route ->
+                  all
+                      || addresses.contains(Routes.address(route))
+                      || ClusterRoutes.disagreement(route, wanted) != null)
+          .toList();
+    }
+
+    private boolean isOfRoutes(PortConfig port) {
+      return Routes.needs(ClusterRoutes.config(state), port);
+    }
+
     /// Services may share a host port, but the tasks of one that is to go would stay in the way.
     private boolean needs(ServiceStep step, PortConfig taken, Service holder) {
+      if (step.spec().getRoutesCount() > 0 && isOfRoutes(taken)) {
+        return true;
+      }
       return step.spec().getEndpointSpec().getPortsList().stream()
           .filter(port -> port.getPublishedPort() != 0)
           .filter(port -> port.getPublishedPort() == taken.getPublishedPort())
@@ -270,6 +295,13 @@ public final class StackPlanner implements Planner {
       subject = holder.getSpec().getName() + ": ";
       if (isRemoval(holder)) {
         Resources.removeService(scratch, name, holder.getSpec().getName());
+        return;
+      }
+      var routes = routesInTheWay(holder, step);
+      if (!routes.isEmpty()) {
+        // Admission would refuse a service that only a route wakes, although its own step follows.
+        var rest = RouteLabels.without(holder.getSpec(), routes);
+        scratch.update(Kinds.SERVICE, holder.toBuilder().setSpec(rest).build());
         return;
       }
       var spec = holder.getSpec().toBuilder();

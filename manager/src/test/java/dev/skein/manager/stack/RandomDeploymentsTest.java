@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.RouteText;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.RemoveObjectRequest;
@@ -48,7 +49,7 @@ class RandomDeploymentsTest extends StackWorld {
   }
 
   private void edit(Random random, String name) {
-    switch (random.nextInt(10)) {
+    switch (random.nextInt(12)) {
       case 0 -> drop(name);
       case 1 -> job(name);
       case 2 -> publish(name, 8000 + random.nextInt(4));
@@ -70,10 +71,17 @@ class RandomDeploymentsTest extends StackWorld {
         }
       }
       case 6 -> file.setPrune(random.nextBoolean()).setRollbackOnFailure(random.nextBoolean());
-      case 7 -> spec(name).clearMode().clearEndpointSpec();
+      case 7 -> spec(name).clearMode().clearEndpointSpec().clearRoutes().clearLabels();
       case 8 -> file.clearOnly().addAllOnly(random.nextInt(3) == 0 ? List.of(name) : List.of());
+      case 9 -> spec(name).clearRoutes().addRoutes(RouteText.parse(route(random)));
+      case 10 -> spec(name).clearRoutes().putLabels("skein.route", route(random));
       default -> container(name).clearEnv().addEnv("A=" + random.nextInt(3));
     }
+  }
+
+  private static String route(Random random) {
+    return "h%d.test/%d:80%s"
+        .formatted(random.nextInt(3), random.nextInt(2), random.nextInt(4) == 0 ? ",tls=off" : "");
   }
 
   private void act(Random random, String name) throws Rejection {

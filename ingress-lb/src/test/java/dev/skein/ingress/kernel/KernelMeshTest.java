@@ -11,6 +11,7 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
@@ -88,6 +89,23 @@ class KernelMeshTest {
     assertThat(site.first.askFrom(site.first.host, "10.9.0.1")).startsWith("far");
     assertThat(site.first.askFrom(site.second.host, "10.9.0.2")).startsWith("far");
     assertThat(site.first.askFrom(site.second.host, "10.9.0.12")).startsWith("far");
+  }
+
+  @Test
+  void routesAloneKeepTheTunnelThroughWhichNodesAreProbed() throws IOException {
+    var service = MeshService.newBuilder().setServiceId("web");
+    service.addRoutesBuilder().setHost("shop.localhost").setTargetPort(80);
+    var replica = service.addEndpointsBuilder().setTaskId("far").setAddr("10.9.0.2");
+    replica
+        .addPortsBuilder()
+        .setPublishedPort(20_000)
+        .setTargetPort(80)
+        .setTaskAddr("169.254.64.2");
+    site.first.mesh.apply(EndpointTable.EMPTY);
+    assertThat(Tunnel.exists(site.first.host)).isFalse();
+
+    site.first.mesh.apply(new EndpointTable(List.of(), List.of(service.build())));
+    assertThat(Tunnel.exists(site.first.host)).isTrue();
   }
 
   private static EndpointTable at(EndpointTable table, String... addresses) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
@@ -110,5 +111,24 @@ final class EndpointTablesTest {
         .extracting(Endpoint::taskId)
         .containsExactly("t2");
     assertThat(tables.unreachable()).containsExactly("t1");
+  }
+
+  @Test
+  void theHttpProxyGetsRoutesAndItsOwnPortsAndDecidesAboutTheirDrains() {
+    var http = port(8081, 80).toBuilder();
+    http.getOptionsBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP);
+    var routed = service("routed", List.of(), endpoint("t1", true, port(20_001, 80))).toBuilder();
+    routed.addRoutesBuilder().setHost("shop.localhost").setTargetPort(80);
+    var tables =
+        convert(
+            List.of(
+                routed.build(),
+                service("both", List.of(port(8080, 80), http.build())),
+                service("plain", List.of(port(8082, 80)))));
+
+    assertThat(tables.table().http())
+        .containsExactly(routed.build(), service("both", List.of(http.build())));
+    assertThat(tables.table().ports()).hasSize(3);
+    assertThat(tables.unreachable()).isEmpty();
   }
 }

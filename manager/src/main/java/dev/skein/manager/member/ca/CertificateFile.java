@@ -42,8 +42,8 @@ public final class CertificateFile {
   /// Has room for RSA with 8,192 bits, and bounds the nesting of ASN.1.
   private static final int KEY_BYTES_MAX = 5_000;
 
-  /// The first byte of DER, and so of PKCS#12.
-  private static final byte SEQUENCE = 0x30;
+  /// ASN.1's tag, which every certificate or key in DER and PKCS#12 has, and no text.
+  private static final char INTEGER = 2;
 
   /// The type, the content, and the last line if the block has one.
   private static final Pattern BLOCK =
@@ -85,12 +85,13 @@ public final class CertificateFile {
         keys.add(key(type, block.group(2)));
       }
     }
-    if (certificates.isEmpty() && keys.isEmpty()) {
+    if ((certificates.isEmpty() || keys.isEmpty()) && text.indexOf(INTEGER) >= 0) {
       throw new IllegalArgumentException(
-          !data.isEmpty() && data.byteAt(0) == SEQUENCE
-              ? "is DER or PKCS#12, not PEM: convert it with \"openssl x509\" and \"openssl pkey\","
-                  + " or with \"openssl pkcs12 -nodes\""
-              : "has neither a certificate nor a private key in PEM");
+          "is DER or PKCS#12, not PEM: convert it with \"openssl x509\" and \"openssl pkey\", or"
+              + " with \"openssl pkcs12 -nodes\"");
+    }
+    if (certificates.isEmpty() && keys.isEmpty()) {
+      throw new IllegalArgumentException("has neither a certificate nor a private key in PEM");
     }
     if (certificates.isEmpty() || keys.isEmpty()) {
       throw new IllegalArgumentException(

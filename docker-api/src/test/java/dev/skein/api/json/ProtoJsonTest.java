@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.api.http.ApiException;
+import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;
@@ -238,6 +239,20 @@ class ProtoJsonTest {
                 ProtoJson.fromJson(
                     json("{\"TaskTemplate\":{\"PluginSpec\":{\"Name\":\"n\"}}}"), spec, true))
         .hasMessageContaining("PluginSpec is not supported yet");
+  }
+
+  @Test
+  void theKeysOfRoutesAreNeverWritten() {
+    var cluster = Cluster.newBuilder();
+    cluster.getRouteAuthorityBuilder().setKey("private");
+    cluster.getAcmeAccountBuilder().setKey("private");
+    var certificate = Certificate.newBuilder();
+    certificate.getIssuedBuilder().setChain("public").setKey("private");
+    certificate.getOrderBuilder().setKey("private");
+
+    assertThat(ProtoJson.toJson(cluster.build()) + " " + ProtoJson.toJson(certificate.build()))
+        .contains("public")
+        .doesNotContain("private");
   }
 
   @Test

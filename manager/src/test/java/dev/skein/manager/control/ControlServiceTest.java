@@ -11,12 +11,14 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.Specs;
+import dev.skein.manager.duty.backup.RestoredState;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -32,12 +34,14 @@ import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
+import dev.skein.state.Backup;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -47,6 +51,7 @@ import dev.skein.state.Kinds;
 import dev.skein.state.StoreException;
 import dev.skein.state.Watch;
 import dev.skein.state.ratis.PeerStatus;
+import dev.skein.state.seal.Passphrase;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
@@ -54,7 +59,10 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -363,6 +371,59 @@ class ControlServiceTest {
             .updateCluster(UpdateClusterRequest.newBuilder().setRotateWorkerToken(true).build());
     assertThat(updated.toString()).doesNotContain(stored);
     assertThat(updated.getCluster().getJoinTokens().getWorker()).isNotEmpty();
+  }
+
+  @Test
+  void theKeysOfRoutesAreInBackupsAndInNoAnswer() throws Exception {
+    var key = "a-private-key";
+    var after = store.state().index();
+    var cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
+    store.store.commit(
+        ChangeSets.of(NOW, ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build())));
+    cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
+    cluster.getRouteAuthorityBuilder().setKey(key);
+    cluster.getAcmeAccountBuilder().setKey(key);
+    var certificate = Certificate.newBuilder().setId("c1");
+    certificate.getSpecBuilder().setName("a.test");
+    certificate.getIssuedBuilder().setChain("a-chain").setKey(key);
+    certificate.getOrderBuilder().setKey(key);
+    store.store.commit(ChangeSets.of(NOW, ChangeSets.update(cluster.build())));
+    store.store.commit(
+        ChangeSets.of(NOW, ChangeSets.create(Kinds.CERTIFICATE, certificate.build())));
+
+    var rotation = UpdateClusterRequest.newBuilder().setRotateWorkerToken(true).build();
+    var answers =
+        new StringBuilder()
+            .append(get(ObjectKind.OBJECT_KIND_CLUSTER, ""))
+            .append(get(ObjectKind.OBJECT_KIND_CERTIFICATE, "a.test"))
+            .append(list(ObjectKind.OBJECT_KIND_CLUSTER))
+            .append(list(ObjectKind.OBJECT_KIND_CERTIFICATE))
+            .append(control().updateCluster(rotation));
+    create();
+    try (var context = Context.current().withCancellation()) {
+      var request = EventsRequest.newBuilder().setAfterIndex(after).build();
+      var stream = context.call(() -> control().events(request));
+      while (!answers.toString().contains("type: \"service\"")) {
+        answers.append(Objects.requireNonNull(stream.read()));
+      }
+    }
+    assertThat(answers).contains("a-chain").doesNotContain(key);
+
+    var passphrase = new Passphrase("a long passphrase".getBytes(StandardCharsets.UTF_8));
+    var file = new ByteArrayOutputStream();
+    Backup.of(store.state(), NOW).write(file, passphrase, new SecureRandom());
+    var backup = Backup.read(new ByteArrayInputStream(file.toByteArray()), passphrase);
+    var restored =
+        RestoredState.cluster(
+            backup,
+            RestoreRequest.newBuilder().setDropNodes(true).build(),
+            NOW,
+            new SecureRandom());
+    assertThat(restored.getRouteAuthority().getKey()).isEqualTo(key);
+    assertThat(restored.getAcmeAccount().getKey()).isEqualTo(key);
+    assertThat(backup.state().objects(Kinds.CERTIFICATE).values())
+        .extracting(Certificate::getIssued)
+        .containsExactly(certificate.getIssued());
   }
 
   @Test

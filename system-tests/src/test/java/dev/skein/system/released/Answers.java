@@ -66,7 +66,7 @@ public final class Answers {
               .map(all -> all.getAsJsonArray("Stacks"))
               .map(JsonArray::asList)
               .orElse(List.of());
-      case "stack_definition" -> List.of();
+      case "stack_definition", "certificate" -> List.of();
       case "volume" ->
           client.find(route).map(all -> all.getAsJsonArray("Volumes").asList()).orElse(List.of());
       default -> client.list(route).asList();

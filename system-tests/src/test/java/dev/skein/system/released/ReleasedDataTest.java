@@ -60,8 +60,8 @@ final class ReleasedDataTest {
         release.surface("protobuf.txt").stream()
             .filter(entry -> entry.startsWith("field skein.v1.Object."))
             .map(entry -> entry.replaceAll(".*Object\\.(\\w+) .*", "$1"))
-            // No operation lists them, and each stack has one.
-            .filter(kind -> !kind.equals("stack_definition"))
+            // No operation lists them, and each stack or route has one.
+            .filter(kind -> !Set.of("stack_definition", "certificate").contains(kind))
             .toList();
     assertThat(kinds).isNotEmpty();
     for (var file : Set.of("stored.txt", "answered.txt")) {

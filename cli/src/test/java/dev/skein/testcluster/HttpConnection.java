@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import org.jspecify.annotations.Nullable;
 
 /// A client's connection to a published service, for one request at a time. Unlike the JDK's client
 /// it never retries, so lost requests are noticed. Used by one thread.
@@ -15,20 +16,30 @@ public final class HttpConnection implements AutoCloseable {
 
   private static final String LENGTH = "Content-Length:";
 
-  private final Socket socket = new Socket();
+  private final Socket socket;
+  private final String name;
   private final InputStream in;
 
   /// Connects.
   ///
   /// @param timeoutMs time limit for connecting, and for each part of an answer, in milliseconds
   public HttpConnection(String host, int port, int timeoutMs) throws IOException {
+    this(host, port, timeoutMs, null);
+  }
+
+  /// Connects to a route, or with plain HTTP if `route` is null.
+  public HttpConnection(String host, int port, int timeoutMs, @Nullable HttpsHost route)
+      throws IOException {
+    var plain = new Socket();
+    name = route == null ? "load" : route.name() + ":" + port;
     try {
-      socket.connect(new InetSocketAddress(host, port), timeoutMs);
-      socket.setSoTimeout(timeoutMs);
-      socket.setTcpNoDelay(true);
+      plain.connect(new InetSocketAddress(host, port), timeoutMs);
+      plain.setSoTimeout(timeoutMs);
+      plain.setTcpNoDelay(true);
+      socket = route == null ? plain : route.secure(plain);
       in = new BufferedInputStream(socket.getInputStream());
     } catch (IOException e) {
-      socket.close();
+      plain.close();
       throw e;
     }
   }
@@ -41,8 +52,8 @@ public final class HttpConnection implements AutoCloseable {
   ///     anything follows the last answer
   public boolean get(String path, boolean keep) throws IOException {
     var request =
-        "GET %s HTTP/1.1\r\nHost: load\r\nConnection: %s\r\n\r\n"
-            .formatted(path, keep ? "keep-alive" : "close");
+        "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: %s\r\n\r\n"
+            .formatted(path, name, keep ? "keep-alive" : "close");
     socket.getOutputStream().write(request.getBytes(US_ASCII));
     var status = line();
     if (!status.startsWith("HTTP/1.1 200 ")) {

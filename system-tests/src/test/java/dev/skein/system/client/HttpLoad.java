@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.HttpConnection;
+import dev.skein.testcluster.HttpsHost;
 import dev.skein.testcluster.TestNode;
 import java.io.IOException;
 import java.time.Duration;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /// Clients of a published service that send one request after another. They
 /// record every request without status 200 and a whole body. Unlike the JDK's client, they never
@@ -37,23 +39,27 @@ public final class HttpLoad implements AutoCloseable {
   private final int port;
   private final String path;
   private final boolean keep;
+  private final @Nullable HttpsHost route;
   private final AtomicLong answered = new AtomicLong();
   private final ConcurrentLinkedQueue<String> failures = new ConcurrentLinkedQueue<>();
   private final List<Thread> threads = new ArrayList<>();
   private volatile boolean stopped;
 
-  private HttpLoad(List<TestNode> nodes, int port, String path, boolean keep) {
+  private HttpLoad(
+      List<TestNode> nodes, int port, String path, boolean keep, @Nullable HttpsHost route) {
     this.nodes = nodes;
     this.port = port;
     this.path = path;
     this.keep = keep;
+    this.route = route;
   }
 
   /// Starts clients that keep their connections.
   ///
   /// @param connections number at each node
   public static HttpLoad keeping(int connections, List<TestNode> nodes, int port) {
-    return new HttpLoad(List.copyOf(nodes), port, "/", true).begin(connections * nodes.size());
+    return new HttpLoad(List.copyOf(nodes), port, "/", true, null)
+        .begin(connections * nodes.size());
   }
 
   /// Starts clients that use a new connection for each request.
@@ -63,7 +69,14 @@ public final class HttpLoad implements AutoCloseable {
 
   /// Starts clients that request a path, with its query, over a new connection each time.
   public static HttpLoad start(int clients, List<TestNode> nodes, int port, String path) {
-    return new HttpLoad(List.copyOf(nodes), port, path, false).begin(clients);
+    return new HttpLoad(List.copyOf(nodes), port, path, false, null).begin(clients);
+  }
+
+  /// Starts a route's clients, as many as there are nodes.
+  ///
+  /// @param keep whether they keep their connections
+  public static HttpLoad https(HttpsHost route, List<TestNode> nodes, int port, boolean keep) {
+    return new HttpLoad(List.copyOf(nodes), port, "/", keep, route).begin(nodes.size());
   }
 
   private HttpLoad begin(int clients) {
@@ -77,7 +90,7 @@ public final class HttpLoad implements AutoCloseable {
   private void ask(int first) {
     for (var i = first; !stopped; i += keep ? 0 : 1) {
       var node = nodes.get(i % nodes.size());
-      try (var connection = new HttpConnection(node.address(), port, TIMEOUT_MS)) {
+      try (var connection = new HttpConnection(node.address(), port, TIMEOUT_MS, route)) {
         for (var more = true; more && !stopped; ) {
           more = connection.get(path, keep);
           answered.incrementAndGet();

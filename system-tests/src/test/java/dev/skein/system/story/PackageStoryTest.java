@@ -3,8 +3,13 @@ package dev.skein.system.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.Features;
+import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;
+import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
+import dev.skein.testcluster.HttpConnection;
+import dev.skein.testcluster.HttpsHost;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
 import dev.skein.testcluster.TestCluster;
@@ -13,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -23,18 +29,43 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 final class PackageStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(0);
 
+  private static final Duration SOON = Duration.ofMinutes(2);
+  private static final int HTTPS_PORT = 8443;
+
   @Test
-  void badPackagesChangeNothingAndAGoodOneKeepsTheTasks() throws Exception {
+  void badPackagesChangeNothingAndAGoodOneKeepsTheTasksAndLosesNoRequest() throws Exception {
     var manager = installed("m1");
     var worker = installed("w1");
     manager.awaitAnswer();
     worker.awaitAnswer();
-    CLUSTER.init(manager);
+    CLUSTER.init(manager, "--http-port", "8880", "--https-port", "" + HTTPS_PORT);
     CLUSTER.join(worker, manager, "worker");
-    manager.cli().ok(Cli.words("service create -d --name idle --mode global --process sleep 1d"));
-    var tasks = Tasks.ids(Tasks.awaitRunning(manager, "idle", 2));
+    manager
+        .cli()
+        .ok(
+            Cli.words(
+                "service create -d --name shop --mode global --route shop.localhost:80 --process"
+                    + " skein whoami"));
+    var tasks = Tasks.ids(Tasks.awaitRunning(manager, "shop", 2));
     var processes = worker.taskProcesses();
 
+    var nodes = List.of(manager, worker);
+    var shop = awaitRoute(nodes);
+    try (var fresh = HttpLoad.https(shop, nodes, HTTPS_PORT, false);
+        var kept = HttpLoad.https(shop, nodes, HTTPS_PORT, true)) {
+      tryPackages(manager, worker);
+      for (var load : List.of(fresh, kept)) {
+        load.awaitMore(20, SOON);
+        assertThat(load.failures()).isEmpty();
+      }
+    }
+    assertThat(Tasks.ids(Tasks.running(manager, "shop"))).isEqualTo(tasks);
+    assertThat(worker.taskProcesses()).containsExactlyInAnyOrderElementsOf(processes);
+  }
+
+  private static void tryPackages(TestNode manager, TestNode worker) throws Exception {
+    var managersProxy = proxy(manager);
+    var workersProxy = proxy(worker);
     var own = Files.createFile(worker.directory().resolve("skein/notes"));
     assertThat(upgrade("--package", tarball("2", "riscv64", "")).failed().err())
         .contains(
@@ -51,13 +82,43 @@ final class PackageStoryTest {
     assertThat(upgrade("--rollback").failed().err()).contains("running already");
     manager.cli().ok("swarm", "upgrade");
     assertThat(versions()).containsExactly("1", "4");
+    workersProxy = awaitSuccessor(worker, workersProxy);
+    assertThat(proxy(manager)).isEqualTo(managersProxy);
     assertThat(upgrade("--package", good).ok().out()).doesNotContain("w1:");
     assertThat(versions()).containsExactly("4", "4");
+    awaitSuccessor(manager, managersProxy);
 
     upgrade("--rollback", "--node", "w1").ok();
     assertThat(versions()).containsExactly("4", "1");
-    assertThat(Tasks.ids(Tasks.running(manager, "idle"))).isEqualTo(tasks);
-    assertThat(worker.taskProcesses()).containsExactlyInAnyOrderElementsOf(processes);
+    awaitSuccessor(worker, workersProxy);
+  }
+
+  private static HttpsHost awaitRoute(List<TestNode> nodes) throws Exception {
+    var shop = HttpsHost.of("shop.localhost", nodes.getFirst().cli().ok("route", "ca"));
+    for (var node : nodes) {
+      Await.soon(
+          node.name() + " serves the route",
+          () -> {
+            try (var connection =
+                new HttpConnection(node.address(), HTTPS_PORT, (int) SOON.toMillis(), shop)) {
+              connection.get("/", false);
+            }
+          });
+    }
+    return shop;
+  }
+
+  /// The number of the node's only proxy process.
+  private static long proxy(TestNode node) throws IOException {
+    var proxies = TaskLeftovers.proxies(node.data());
+    assertThat(proxies).hasSize(1);
+    return proxies.getFirst();
+  }
+
+  private static long awaitSuccessor(TestNode node, long before) throws Exception {
+    Await.soon(
+        node.name() + "'s proxy is replaced", () -> assertThat(proxy(node)).isNotEqualTo(before));
+    return proxy(node);
   }
 
   private static Outcome upgrade(String... options) {

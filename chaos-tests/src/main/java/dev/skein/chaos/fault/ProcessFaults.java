@@ -37,6 +37,16 @@ final class ProcessFaults {
             ProcessFaults::pause,
             Need.PROCESS),
         new Fault(
+            "proxy.kill",
+            "The node's HTTP proxy is killed",
+            "SIGKILL to the process that serves routes and ports with app=http. Its connections"
+                + " break. New ones wait until the daemon has started another proxy, and none is"
+                + " refused.",
+            List.of(Need.PROCESS),
+            false,
+            List.of(),
+            ProcessFaults::killProxy),
+        new Fault(
             "task.kill",
             "A task of the node is killed",
             "SIGKILL to the processes of one task. It must be replaced by its restart policy.",
@@ -69,6 +79,16 @@ final class ProcessFaults {
     var processes = site.machine().processes();
     var deadman = site.arm(List.of(signal("CONT", processes)));
     site.machine().pause();
+    return deadman::fire;
+  }
+
+  private static Injection killProxy(Site site) throws IOException {
+    var processes = site.machine().proxyProcesses();
+    if (processes.isEmpty()) {
+      throw new NotNowException("no HTTP proxy runs on " + site.machine().name());
+    }
+    var deadman = site.arm(List.of());
+    DevNode.signal("KILL", processes);
     return deadman::fire;
   }
 

@@ -49,7 +49,8 @@ public final class MeshProbe implements AutoCloseable {
   /// @param kept whether the connection is kept from call to call
   public record Call(String node, long nanos, long tookNanos, boolean answered, boolean kept) {}
 
-  private MeshProbe(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
+  /// A probe without callers; the parameters are those of [#start].
+  public MeshProbe(Cluster cluster, int port, Duration pause, LongSupplier nanoTime) {
     this.cluster = cluster;
     this.port = port;
     this.pause = pause.multipliedBy(cluster.nodes().size());
@@ -88,7 +89,7 @@ public final class MeshProbe implements AutoCloseable {
 
   private MeshProbe callUntilStopped(Member node, Caller caller, boolean keep) {
     while (!stopped) {
-      if (runs(node)) {
+      if (!caller.needsDaemon() || runs(node)) {
         var begin = nanoTime.getAsLong();
         underWay.put(Thread.currentThread(), begin);
         var answered = caller.answers();
@@ -111,6 +112,11 @@ public final class MeshProbe implements AutoCloseable {
 
     /// Closes a connection that was kept; the next call opens a new one.
     default void disconnect() {}
+
+    /// Whether it pauses while the node's daemon is down.
+    default boolean needsDaemon() {
+      return true;
+    }
   }
 
   private static boolean runs(Member node) {

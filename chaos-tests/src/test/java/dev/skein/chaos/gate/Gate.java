@@ -21,6 +21,8 @@ import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.Clocks;
 import dev.skein.cli.dev.Isolation;
+import dev.skein.cli.format.Json;
+import dev.skein.testcluster.HttpConnection;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -33,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -124,6 +127,9 @@ final class Gate {
     // On a busy machine a killed daemon takes over 3 s to come back. With the default of 1 s its
     // tasks would be replaced by then.
     swarm.add("Dispatcher", JsonParser.parseString("{\"HeartbeatPeriod\": 2000000000}"));
+    // Ports that need no root.
+    Json.set(swarm, "Routing.HTTPPort", FrontDoor.HTTP_PORT);
+    Json.set(swarm, "Routing.HTTPSPort", FrontDoor.HTTPS_PORT);
     try (var lab = TestLab.create(launcher, plan.withSwarm(swarm))) {
       try {
         var result = run(lab, steps);
@@ -150,6 +156,7 @@ final class Gate {
     var settings =
         new WorkloadSettings(
             seed, WorkloadSettings.CLIENTS_PER_KEY_MAX, KEYS, "wl-", ANSWER_SECONDS, PAUSE);
+    var pause = CALL_PAUSE.dividedBy(lab.nodes().size());
     try (var history = History.to(directory.resolve("history.jsonl"));
         var workload = Workload.start(settings, managers, history, System::nanoTime);
         var monitor =
@@ -160,16 +167,25 @@ final class Gate {
                 settings.answerSeconds(),
                 System::nanoTime);
         var mesh =
-            MeshProbe.start(
-                    lab, Services.PORT, CALL_PAUSE.dividedBy(lab.nodes().size()), System::nanoTime)
-                .call(true, address -> new KeepAliveCaller(address, lab::note))) {
+            MeshProbe.start(lab, Services.PORT, pause, System::nanoTime)
+                .call(
+                    true,
+                    address ->
+                        new HttpCaller(
+                            () -> new HttpConnection(address, Services.PORT, MeshProbe.TIMEOUT_MS),
+                            true,
+                            lab::note))) {
       awaitAnswers(lab, mesh);
       if (!workload.awaitChanges(100, SOON)) {
         throw new IOException("the workload does not get going");
       }
       var random = new Random(seed);
-      while (steps.hasNext()) {
-        inject(lab, steps.next(), workload, monitor, mesh, random);
+      try (var door = new FrontDoor(lab, pause)) {
+        while (steps.hasNext()) {
+          var step = steps.next();
+          inject(
+              lab, step, workload, monitor, step.row().https() ? door.probe(SOON) : mesh, random);
+        }
       }
       if (crowd) {
         new ManyReplicas(lab, workload, mesh, matrix).comeAndGo();
@@ -190,8 +206,8 @@ final class Gate {
     }
   }
 
-  /// Waits until every node's mesh answers, before the first fault.
-  private static void awaitAnswers(TestLab lab, MeshProbe mesh) throws IOException {
+  /// Waits until every node's mesh answers a further call.
+  static void awaitAnswers(TestLab lab, MeshProbe mesh) throws IOException {
     var from = System.nanoTime();
     lab.await(
         new Condition(
@@ -246,6 +262,9 @@ final class Gate {
     var ended = System.nanoTime();
     try {
       lab.await(Condition.ready(), SOON);
+      if (row.https()) {
+        awaitAnswers(lab, mesh);
+      }
       if (!workload.awaitChanges(20, SOON)) {
         matrix.problem(row, "no change is acknowledged");
       }
@@ -262,7 +281,10 @@ final class Gate {
       matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
     var hurt = targets.stream().map(LabNode::name).collect(Collectors.toSet());
-    var requests = Requests.of(mesh.between(began, whole), hurt);
+    var requests = Requests.of(mesh.between(began, whole), row.https() ? Set.of() : hurt);
+    if (row.https() && !requests.lost().stream().map(Call::node).allMatch(hurt::contains)) {
+      matrix.problem(row, "calls were lost through other nodes than " + hurt);
+    }
     matrix.add(row, gap, convergence, requests);
     requests.lost().stream()
         .limit(LOST_CALLS_TOLD_MAX)

@@ -3,6 +3,7 @@ package dev.skein.chaos.gate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,8 @@ record GatePlan(List<Step> steps) {
       }
     }
     Collections.shuffle(steps, random);
+    // Last, so that the proxies and their clients take no processor time from the other rows.
+    steps.sort(Comparator.comparing(step -> step.row().https()));
     return new GatePlan(List.copyOf(steps));
   }
 

@@ -42,6 +42,14 @@ class GatePlanTest {
   }
 
   @Test
+  void theRowsOfTheFrontDoorComeLast() {
+    assertThat(GatePlan.of(Row.ALL, true, 5).steps())
+        .extracting(step -> step.row().https())
+        .contains(true, false)
+        .isSorted();
+  }
+
+  @Test
   void theVariantsOfARowTakeTurns() {
     var clock = Row.ALL.stream().filter(row -> row.fault().equals("clock.offset")).toList();
     assertThat(GatePlan.of(clock, false, 6).steps())

@@ -38,7 +38,7 @@ final class Matrix {
     var kept = requests.lostKept();
     if (requests.lost().size() - kept > row.lostMax() || kept > row.lostKeptMax()) {
       var what =
-          "%d of %d calls were lost through other nodes, %d of them over kept connections; it may"
+          "%d of %d calls were lost, %d of them over kept connections; it may"
               .concat(" be %d over new and %d over kept ones")
               .formatted(
                   requests.lost().size(), requests.calls(), kept, row.lostMax(), row.lostKeptMax());

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /// One kind of fault of the gate.
 ///
@@ -18,6 +19,7 @@ import java.util.Optional;
 /// @param count injections in a full run
 /// @param shortCount injections in a short run
 /// @param lostMax maximum lost calls per injection, over new connections through unaffected nodes
+/// @param https whether the calls are those of [FrontDoor], which count at affected nodes too
 record Row(
     String name,
     String fault,
@@ -27,7 +29,8 @@ record Row(
     List<Map<String, String>> variants,
     int count,
     int shortCount,
-    int lostMax) {
+    int lostMax,
+    boolean https) {
 
   /// The target of a fault.
   enum Target {
@@ -57,6 +60,9 @@ record Row(
   /// The kept connection of each of the five other nodes may lead to the lost replica. Its next
   /// call then fails, and so may the one after it, if a hanging replica takes the new connection.
   private static final int CALLS_OF_KEPT_CONNECTIONS = 10;
+
+  /// A proxy that dies takes its connections along: each of its node's two callers has one.
+  private static final int CALLS_OF_THE_PROXY = 1;
 
   /// All rows. Faults of managers cost no calls: replicas and the other nodes' meshes keep working.
   ///
@@ -181,7 +187,16 @@ record Row(
           row("kill a task", "task.kill", Target.WORKER, 0, 0, PLAIN, 2, 0)
               .costing(CALLS_OF_THE_REPLICA),
           row("a worker's tasks hang", "task.hang", Target.WORKER, 5000, 7000, PLAIN, 2, 1)
-              .costing(CALLS_UNTIL_UNHEALTHY));
+              .costing(CALLS_UNTIL_UNHEALTHY),
+          row("HTTPS: kill the leader", "kill", Target.LEADER, 800, 1500, PLAIN, 3, 1).overHttps(),
+          row("HTTPS: a rolling update", "route.update", Target.WORKER, 0, 0, PLAIN, 2, 1)
+              .overHttps(),
+          row("HTTPS: drain a worker", "drain", Target.WORKER, 5000, 7000, PLAIN, 2, 0).overHttps(),
+          row("HTTPS: flood the leader", "route.flood", Target.LEADER, 4000, 6000, PLAIN, 2, 1)
+              .overHttps(),
+          row("HTTPS: kill a proxy", "proxy.kill", Target.WORKER, 500, 1000, PLAIN, 3, 1)
+              .overHttps()
+              .costing(CALLS_OF_THE_PROXY));
 
   private static Row row(
       String name,
@@ -201,23 +216,34 @@ record Row(
         variants,
         count,
         shortCount,
-        0);
+        0,
+        false);
   }
 
   /// The row's fault, from the catalogue or the gate's own.
   Optional<Fault> findFault() {
     return Catalogue.find(fault)
-        .or(() -> ContainerFaults.ALL.stream().filter(own -> own.name().equals(fault)).findFirst());
+        .or(
+            () ->
+                Stream.concat(ContainerFaults.ALL.stream(), FrontDoor.FAULTS.stream())
+                    .filter(own -> own.name().equals(fault))
+                    .findFirst());
   }
 
   /// A copy that may cost some calls.
   private Row costing(int calls) {
-    return new Row(name, fault, target, holdMin, holdMax, variants, count, shortCount, calls);
+    return new Row(
+        name, fault, target, holdMin, holdMax, variants, count, shortCount, calls, https);
+  }
+
+  private Row overHttps() {
+    return new Row(
+        name, fault, target, holdMin, holdMax, variants, count, shortCount, lostMax, true);
   }
 
   /// Like `lostMax`, for calls over kept connections.
   int lostKeptMax() {
-    return lostMax == 0 ? 0 : CALLS_OF_KEPT_CONNECTIONS;
+    return lostMax == 0 || https ? lostMax : CALLS_OF_KEPT_CONNECTIONS;
   }
 
   /// The row for the load at the end of every run. It has no fault.

@@ -26,7 +26,7 @@ final class Services {
   static final int CROWDED_PORT = 8097;
 
   /// The services whose tasks are watched all the time.
-  static final List<String> WATCHED = List.of(STEADY, PUBLISHED);
+  static final List<String> WATCHED = List.of(STEADY, PUBLISHED, FrontDoor.SERVICE);
 
   private Services() {}
 

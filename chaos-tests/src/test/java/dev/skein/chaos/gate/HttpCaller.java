@@ -6,16 +6,23 @@ import java.io.IOException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps its connection until an answer says `Connection: close`. It loses a call if the connection
-/// ends without that, which a caller with new connections can't notice.
-final class KeepAliveCaller implements MeshProbe.Caller {
+/// A client that may keep its connection until an answer says `Connection: close`. It then loses a
+/// call if the connection ends without that, which a caller with new connections can't notice.
+class HttpCaller implements MeshProbe.Caller {
 
-  private final String address;
+  /// Opens a connection to the caller's node.
+  interface Connector {
+    HttpConnection connect() throws IOException;
+  }
+
+  private final Connector connector;
+  private final boolean keep;
   private final Consumer<String> notes;
   private @Nullable HttpConnection connection;
 
-  KeepAliveCaller(String address, Consumer<String> notes) {
-    this.address = address;
+  HttpCaller(Connector connector, boolean keep, Consumer<String> notes) {
+    this.connector = connector;
+    this.keep = keep;
     this.notes = notes;
   }
 
@@ -23,9 +30,9 @@ final class KeepAliveCaller implements MeshProbe.Caller {
   public boolean answers() {
     try {
       if (connection == null) {
-        connection = new HttpConnection(address, Services.PORT, MeshProbe.TIMEOUT_MS);
+        connection = connector.connect();
       }
-      if (!connection.get("/", true)) {
+      if (!connection.get("/", keep)) {
         disconnect();
       }
       return true;
@@ -43,7 +50,7 @@ final class KeepAliveCaller implements MeshProbe.Caller {
       try {
         open.close();
       } catch (IOException e) {
-        notes.accept("a probe's connection to %s: %s".formatted(address, e.getMessage()));
+        notes.accept("a probe's connection: " + e.getMessage());
       }
     }
   }

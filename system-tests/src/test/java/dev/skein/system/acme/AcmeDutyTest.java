@@ -177,7 +177,8 @@ class AcmeDutyTest {
     pebble.point("other.example.com", "127.0.0.1");
     List.of("away.example.com", "other.example.com", "nowhere.example.com").forEach(this::ask);
     assertThat(problem("away.example.com", "the name"))
-        .startsWith("the name points elsewhere, at 127.0.0.9 and not at a node (127.0.0.1)");
+        .startsWith(
+            "the name points elsewhere, at 127.0.0.9, which no node advertises (127.0.0.1)");
     assertThat(problem("other.example.com", "the name")).contains("another server answers");
     assertThat(problem("nowhere.example.com", "the name"))
         .startsWith("the name has no address in the DNS; point it at a node (127.0.0.1)");

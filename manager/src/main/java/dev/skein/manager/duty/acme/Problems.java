@@ -73,11 +73,11 @@ final class Problems {
     var text = failure.address.isEmpty() && dialed.find() ? dialed.group(1) : failure.address;
     var tried = NumericAddress.parse(text);
     if (tried.isEmpty()) {
-      return silent ? seen : "the name points elsewhere: " + seen;
+      return silent ? seen : "the name points elsewhere, or " + seen;
     }
     return nodes.stream().map(NumericAddress::parse).anyMatch(tried::equals)
         ? "the name points at the node %s, but %s".formatted(text, seen)
-        : "the name points elsewhere, at %s and not at a node (%s), and there %s"
+        : "the name points elsewhere, at %s, which no node advertises (%s), and there %s"
             .formatted(text, ours, seen);
   }
 }

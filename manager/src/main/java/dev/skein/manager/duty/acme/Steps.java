@@ -39,10 +39,11 @@ import org.slf4j.LoggerFactory;
 final class Steps {
   private static final Logger LOG = LoggerFactory.getLogger(Steps.class);
 
-  /// How long the nodes get to confirm a challenge, and to connect to a new leader.
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  /// How long the nodes get to confirm a challenge. One that is stuck must not stop all renewals.
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  private static final Duration RECONNECT = Duration.ofSeconds(5);
+  /// How long the nodes get to connect to a new leader, which can wait only for connected ones.
+  static final Duration RECONNECT = Duration.ofSeconds(5);
 
   /// A CA may lose a request to check a challenge.
   private static final Duration TRIGGER_AGAIN = Duration.ofMinutes(2);
@@ -158,7 +159,7 @@ final class Steps {
           if (now.isBefore(Times.instant(order.getTriggeredAt()).plus(TRIGGER_AGAIN))) {
             return Pauses.nextLook(changedAt, retryAt, clock.instant());
           }
-          if (changedAt.isBefore(leadingSince) && now.isBefore(leadingSince.plus(RECONNECT))) {
+          if (now.isBefore(leadingSince.plus(RECONNECT))) {
             return leadingSince.plus(RECONNECT);
           }
           trigger();

@@ -13,6 +13,9 @@ services:
       TITLE: ${TITLE:-Guestbook}
     ports:
       - ${PORT:-8000}:8000
+    x-skein:
+      routes:
+        - ${DOMAIN:-guestbook.localhost}:8000
     volumes:
       - ./site:/app/site:ro
     healthcheck:

@@ -83,6 +83,16 @@ final class Guestbook {
     return ok("curl -fsS -m 30 ?", url(node));
   }
 
+  /// The page, through a node's route.
+  ///
+  /// @param root the only certificate that the client trusts, PEM
+  String securePage(LabNode node, String root) throws IOException, InterruptedException {
+    return ok(
+        "curl -fsS -m 30 --cacert ? --resolve ? https://guestbook.localhost/",
+        Files.writeString(home.resolve("root.pem"), root).toString(),
+        "guestbook.localhost:443:" + node.address());
+  }
+
   /// Sends an entry through a node's published port, and tells whether it was acknowledged.
   boolean sign(LabNode node, String entry) throws IOException, InterruptedException {
     var line = words("curl -s -m 10 -w %{http_code} -d ? ?", "entry=" + entry, url(node));

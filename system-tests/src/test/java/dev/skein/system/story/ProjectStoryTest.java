@@ -153,8 +153,10 @@ final class ProjectStoryTest {
   }
 
   private static void assertPages(String... parts) throws Exception {
+    var root = cli(lab.node("m1")).ok("route", "ca");
     for (var node : lab.nodes()) {
       assertThat(project.page(node)).as("through %s", node).contains(parts);
+      assertThat(project.securePage(node, root)).as("over HTTPS through %s", node).contains(parts);
     }
   }
 
@@ -162,7 +164,8 @@ final class ProjectStoryTest {
   @Order(1)
   void oneCommandBuildsAndStartsTheServicesInOrder() throws Exception {
     assertThat(skein("stack deploy").ok().out())
-        .contains("with buildah", "Stack guestbook is deployed (revision 1).");
+        .contains("with buildah", "Stack guestbook is deployed (revision 1).")
+        .contains("https://guestbook.localhost");
 
     assertPages(
         "<h1>Our guestbook</h1>", "<button>Sign</button>", "<li>Welcome to the guestbook.</li>");

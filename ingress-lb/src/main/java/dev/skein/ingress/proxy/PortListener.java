@@ -253,7 +253,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   private String remedy() {
     return serviceId().isEmpty()
         ? "routes need this port, and root if it is below 1024; stop what listens there, or set"
-              + " other ports with \"skein swarm update --http-port PORT --https-port PORT\""
+            + " other ports with \"skein swarm update --http-port PORT --https-port PORT\""
         : "stop what listens there or publish another port";
   }
 

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 /// is written before the identity, and the old one is deleted after it: a crash loses nothing.
 final class SealedRouting implements SealedStore {
   private static final Logger LOG = LoggerFactory.getLogger(SealedRouting.class);
-  private static final byte[] PURPOSE = "skein routing copy".getBytes(StandardCharsets.US_ASCII);
+  private static final byte[] PURPOSE = "skein-routing-copy".getBytes(StandardCharsets.US_ASCII);
   private static final String KEY_SUFFIX = ".key";
 
   private final Path directory;

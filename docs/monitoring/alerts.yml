@@ -156,6 +156,23 @@ groups:
         annotations:
           summary: "Clients of {{ $labels.service }} are turned away at {{ $labels.port }}."
           description: "No replica answers, or the port is at a limit."
+      - alert: SkeinRouteCertificateMissing
+        expr: max without (instance) (skein_route_certificate_expiry_timestamp_seconds) == 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.certificate }} has had no certificate for 30 minutes."
+          description: "'skein doctor' and 'skein service explain' say why."
+      - alert: SkeinRouteCertificateExpiring
+        expr: >-
+          max without (instance) (skein_route_certificate_expiry_timestamp_seconds > 0) - time()
+          < clamp_max(max without (instance) (skein_route_certificate_expiry_timestamp_seconds
+          - skein_route_certificate_start_timestamp_seconds) / 4, 30 * 86400)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.certificate }} is near or past its end."
+          description: "'skein doctor' says why it is not renewed. Replace a secret's with 'skein secret update'."
       - alert: SkeinPortNotServed
         expr: skein_mesh_failed_ports > 0
         for: 5m

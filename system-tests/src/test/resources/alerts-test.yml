@@ -199,3 +199,39 @@ tests:
       - expr: count by (job) (ALERTS{alertname="SkeinPortNotServed",alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{job="skein-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="issued",job="skein-good"}', values: -2592000x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="issued",job="skein-good"}', values: 5184000x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="new",job="skein-good"}', values: _x45 0x15}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="new",job="skein-good"}', values: _x45 0x15}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="none",instance="old-leader",job="skein-bad"}', values: 0x44 stale}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="none",instance="old-leader",job="skein-bad"}', values: 0x44 stale}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="none",instance="new-leader",job="skein-bad"}', values: _x45 0x15}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="none",instance="new-leader",job="skein-bad"}', values: _x45 0x15}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SkeinRouteCertificateMissing",alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{job="skein-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="due",job="skein-good"}', values: -5270400x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="due",job="skein-good"}', values: 2505600x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="short",job="skein-good"}', values: -345600x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="short",job="skein-good"}', values: 172800x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="long",job="skein-good"}', values: -28080000x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="long",job="skein-good"}', values: 3456000x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="none",job="skein-good"}', values: 0x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="none",job="skein-good"}', values: 0x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="overdue",job="skein-bad"}', values: -5875200x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="overdue",job="skein-bad"}', values: 1900800x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="short",job="skein-bad"}', values: -432000x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="short",job="skein-bad"}', values: 86400x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="long",job="skein-bad"}', values: -29030400x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="long",job="skein-bad"}', values: 2505600x60}
+      - {series: 'skein_route_certificate_start_timestamp_seconds{certificate="expired",job="skein-bad"}', values: -7776000x60}
+      - {series: 'skein_route_certificate_expiry_timestamp_seconds{certificate="expired",job="skein-bad"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SkeinRouteCertificateExpiring",alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{job="skein-bad"}', value: 4}]

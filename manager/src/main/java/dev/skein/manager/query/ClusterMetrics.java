@@ -5,6 +5,8 @@ import dev.skein.manager.fact.NodeNames;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BackupStatus;
+import dev.skein.proto.v1.Certificate;
+import dev.skein.proto.v1.IssuedCertificate;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
@@ -44,6 +46,11 @@ public final class ClusterMetrics {
           Metrics.label(node.getSpec().getAvailability()));
     }
     images(metrics, state);
+    for (var certificate : state.objects(Kinds.CERTIFICATE).values()) {
+      if (!certificate.hasUnusedSince()) {
+        certificate(metrics, certificate);
+      }
+    }
     var cluster = state.cluster();
     if (cluster != null && cluster.getSpec().hasBackup()) {
       backup(metrics, cluster.getBackupStatus());
@@ -77,6 +84,26 @@ public final class ClusterMetrics {
           "copies",
           Integer.toString(copies));
     }
+  }
+
+  /// An interim certificate counts as none.
+  private static void certificate(Metrics metrics, Certificate certificate) {
+    var spec = certificate.getSpec();
+    var issued =
+        certificate.getIssued().getSource() == spec.getSource()
+            ? certificate.getIssued()
+            : IssuedCertificate.getDefaultInstance();
+    String[] labels = {"certificate", spec.getName(), "source", Metrics.label(spec.getSource())};
+    metrics.gauge(
+        "skein_route_certificate_start_timestamp_seconds",
+        "When the certificate became valid; 0 while there is none from its source.",
+        issued.getNotBefore().getSeconds(),
+        labels);
+    metrics.gauge(
+        "skein_route_certificate_expiry_timestamp_seconds",
+        "When the certificate expires; 0 while there is none from its source.",
+        issued.getNotAfter().getSeconds(),
+        labels);
   }
 
   private static void backup(Metrics metrics, BackupStatus status) {

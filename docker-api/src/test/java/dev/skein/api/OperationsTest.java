@@ -134,6 +134,15 @@ class OperationsTest {
   }
 
   @Test
+  void aLeaderWithoutRoutesIsNamedAsTheCause() throws Exception {
+    for (var path : List.of("/skein/v1/routes", "/skein/v1/routes/ca")) {
+      var answer = client.get(path);
+      assertThat(answer.status()).isEqualTo(501);
+      assertThat(answer.message()).contains("older version, which has no routes");
+    }
+  }
+
+  @Test
   void aRecordDescribesTheBodyAndNamesWhatWasCreated() throws Exception {
     var created = client.request("POST", "/services/create", SPEC.formatted(""));
     var id = created.json().getAsJsonObject().get("ID").getAsString();

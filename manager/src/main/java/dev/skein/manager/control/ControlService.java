@@ -11,6 +11,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.explain.Convergence;
 import dev.skein.manager.query.explain.RouteListing;
+import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
@@ -170,8 +171,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         observer,
         () -> {
           var state = Answer.await(store.read());
-          return ServiceExplanation.of(
-              state, Lookup.service(state, request.getRef()), clock.instant());
+          var service = Lookup.service(state, request.getRef());
+          var now = clock.instant();
+          return ServiceExplanation.of(state, service, now).toBuilder()
+              .addAllSentences(RouteProblems.sentences(state, service, now))
+              .build();
         });
   }
 

@@ -6,6 +6,9 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
+import dev.skein.manager.fact.CertificateStatus;
+import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
@@ -42,6 +45,9 @@ final class ClusterChecks {
         new ArrayList<>(List.of(versions(state), services(state, now), backup(cluster, now)));
     if (!state.objects(Kinds.IMAGE).isEmpty()) {
       findings.add(images(state));
+    }
+    if (!ClusterRoutes.isEmpty(state)) {
+      findings.addAll(routes(state, now));
     }
     if (cluster.hasRootRotation()) {
       findings.add(
@@ -100,6 +106,21 @@ final class ClusterChecks {
         StoredImages.shortage(state, scarce.getFirst())
             + (others.isEmpty() ? "" : ". Also short of copies: " + some(others, NAMES_MAX))
             + ". See \"skein image ls --cluster\".");
+  }
+
+  private static List<Finding> routes(ClusterState state, Instant now) {
+    var routes = ClusterRoutes.all(state).stream().map(ClusterRoutes.Entry::route).toList();
+    var problems = RouteProblems.of(state, routes, now);
+    if (problems.isEmpty()) {
+      return List.of(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
+    }
+    return problems.stream()
+        .map(
+            each ->
+                each.health() == CertificateStatus.Health.FAILED
+                    ? failure("routes", each.text())
+                    : warning("routes", each.text()))
+        .toList();
   }
 
   private static Finding versions(ClusterState state) {

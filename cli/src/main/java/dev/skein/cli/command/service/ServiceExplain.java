@@ -20,8 +20,8 @@ final class ServiceExplain {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE [SERVICE...]",
-            "Tell in sentences why services are not as desired: what each task waits for, and why"
-                + " each node does not get it.")
+            "Tell in sentences why services are not as desired: what each task waits for, why"
+                + " each node does not get it, and why a route has no certificate.")
         .flags(Inspection.FORMAT)
         .naming(Naming.SERVICES)
         .examples(

@@ -1,8 +1,10 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.admission.RouteSecrets;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
@@ -228,7 +230,8 @@ final class Rehearsal {
     }
   }
 
-  /// Frees what the service gives up in the course of the deployment: ports may move to others.
+  /// Frees what the service gives up in the course of the deployment: ports and routes may move to
+  /// others.
   private void makeWay(ServiceStep step) throws Rejection {
     var running = step.running();
     if (running == null) {
@@ -243,7 +246,8 @@ final class Rehearsal {
     if (step.action() == ServiceStep.Action.RECREATE) {
       Resources.removeService(scratch, name, step.spec().getName());
     } else if (step.action() == ServiceStep.Action.UPDATE) {
-      var portless = running.toBuilder();
+      var routeless = RouteLabels.without(running.getSpec(), running.getSpec().getRoutesList());
+      var portless = running.toBuilder().setSpec(routeless);
       portless.getEndpointBuilder().clearPorts();
       portless.getSpecBuilder().getEndpointSpecBuilder().clearPorts();
       scratch.update(Kinds.SERVICE, portless.build());
@@ -281,7 +285,7 @@ final class Rehearsal {
   private void addTasks(
       StackChange.Builder update, ClusterState before, Service running, boolean all) {
     var after = Objects.requireNonNull(scratch.state().serviceByName(running.getSpec().getName()));
-    var spec = after.getSpec();
+    var spec = RoutePorts.assigned(running.getSpec(), after.getSpec());
     var revisions =
         new ServiceRevisions(
             running.toBuilder()

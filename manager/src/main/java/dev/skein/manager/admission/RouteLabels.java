@@ -1,8 +1,8 @@
 package dev.skein.manager.admission;
 
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.RouteText;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
@@ -13,13 +13,7 @@ import java.util.List;
 /// Makes routes of the labels `skein.route` and `skein.route.NAME`, for clients that know no
 /// routes.
 public final class RouteLabels {
-  private static final String KEY = "skein.route";
-
   private RouteLabels() {}
-
-  public static boolean isKey(String key) {
-    return key.equals(KEY) || key.startsWith(KEY + ".");
-  }
 
   /// The spec with the routes of its labels, and with the ports for all its routes. A label that
   /// made no route when it was set stays a mere label until it changes.
@@ -30,18 +24,18 @@ public final class RouteLabels {
       throws Rejection {
     var routes = new ArrayList<>(spec.getRoutesList());
     routes.removeIf(Route::getFromLabel);
-    var keys = spec.getLabelsMap().keySet().stream().filter(RouteLabels::isKey).sorted().toList();
+    var keys = spec.getLabelsMap().keySet().stream().filter(LabelRoutes::isKey).sorted().toList();
     for (var key : keys) {
       var text = spec.getLabelsOrThrow(key);
       var name = "label " + UserText.oneLine(key);
       if (level < Feature.FEATURE_MACHINES_VALUE) {
         warnings.add(name + " makes no route: update skein on all managers, then set it again");
       } else if (text.equals(before.getLabelsMap().get(key))
-          && !makesOneOf(before.getRoutesList(), text)) {
+          && !LabelRoutes.makesOneOf(before.getRoutesList(), text)) {
         warnings.add(name + " makes no route: if it should, remove it and add it again");
       } else {
         try {
-          routes.add(route(text));
+          routes.add(LabelRoutes.route(text));
         } catch (IllegalArgumentException wrong) {
           throw Rejection.invalid("%s: %s", name, String.valueOf(wrong.getMessage()));
         }
@@ -57,31 +51,5 @@ public final class RouteLabels {
     } catch (Rejection wrongLabel) {
       return spec;
     }
-  }
-
-  /// The spec without these routes, and without the labels that have made them.
-  public static ServiceSpec without(ServiceSpec spec, List<Route> routes) {
-    var rest = spec.toBuilder().clearRoutes();
-    spec.getRoutesList().stream().filter(each -> !routes.contains(each)).forEach(rest::addRoutes);
-    spec.getLabelsMap()
-        .forEach(
-            (key, text) -> {
-              if (isKey(key) && makesOneOf(routes, text)) {
-                rest.removeLabels(key);
-              }
-            });
-    return rest.build();
-  }
-
-  private static boolean makesOneOf(List<Route> routes, String text) {
-    try {
-      return routes.contains(route(text));
-    } catch (IllegalArgumentException noRoute) {
-      return false;
-    }
-  }
-
-  private static Route route(String text) {
-    return RouteText.parse(text).toBuilder().setFromLabel(true).build();
   }
 }

@@ -103,10 +103,17 @@ final class RouteRules {
         .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
   }
 
-  static List<String> warnings(ClusterState state, ServiceSpec spec) {
+  static List<String> warnings(ClusterState state, ServiceSpec spec) throws Rejection {
     var warnings = new ArrayList<String>();
     if (spec.getRoutesCount() == 0) {
       return warnings;
+    }
+    if (ServiceNetworks.isOnHost(spec.getTaskTemplate())
+        && spec.getRoutesList().stream()
+            .anyMatch(each -> each.getAllowCount() > 0 || !each.getBasicAuthSecret().isEmpty())) {
+      warnings.add(
+          "tasks on the network host can be reached past a route's allow and basic-auth: use"
+              + " another --network, or close their ports with a firewall");
     }
     var config = ClusterRoutes.config(state);
     spec.getRoutesList().stream()

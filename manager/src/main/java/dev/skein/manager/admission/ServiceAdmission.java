@@ -170,7 +170,7 @@ final class ServiceAdmission {
     }
   }
 
-  private static List<String> warnings(ClusterState state, ServiceSpec spec) {
+  private static List<String> warnings(ClusterState state, ServiceSpec spec) throws Rejection {
     var task = spec.getTaskTemplate();
     var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
     warnings.addAll(ContainerRules.warnings(task));

@@ -108,7 +108,7 @@ final class ServiceNetworks {
     }
   }
 
-  private static boolean isOnHost(TaskSpec task) throws Rejection {
+  static boolean isOnHost(TaskSpec task) throws Rejection {
     return task.getNetworksCount() == 0
         ? TaskSpecRules.runtime(task).defaultNetwork().equals(Networks.HOST)
         : Networks.joins(task, Networks.HOST);

@@ -6,7 +6,6 @@ import dev.skein.manager.admission.ShippedMounts;
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
-import dev.skein.model.FileReference;
 import dev.skein.model.Mode;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Change;
@@ -18,7 +17,6 @@ import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.RestartCondition;
-import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
@@ -178,7 +176,8 @@ final class Draft {
         files.put(present.getSpec().getName(), present);
       }
     }
-    var used = users.stream().flatMap(spec -> namesUsed(spec, kind)).collect(Collectors.toSet());
+    var used =
+        users.stream().flatMap(spec -> Resources.namesUsed(spec, kind)).collect(Collectors.toSet());
     for (var given : listed.values()) {
       if (request.getOnlyCount() == 0 || used.contains(given.getName())) {
         var spec = given.toBuilder().putLabels(Stacks.LABEL, name).build();
@@ -187,17 +186,6 @@ final class Draft {
       }
     }
     files.values().forEach(add);
-  }
-
-  /// The names of the secrets or configs that a service's tasks and routes use.
-  private static Stream<String> namesUsed(ServiceSpec spec, Kind<Config> kind) {
-    var routes = kind.equals(Kinds.SECRET) ? spec.getRoutesList() : List.<Route>of();
-    return Stream.concat(
-        FileReference.of(spec.getTaskTemplate()).stream()
-            .filter(file -> Kinds.of(file).equals(kind))
-            .map(FileReference::name),
-        routes.stream()
-            .flatMap(each -> Stream.of(each.getCertificateSecret(), each.getBasicAuthSecret())));
   }
 
   /// The id of a version with this data: the present one, one that a revision keeps, or a new one.

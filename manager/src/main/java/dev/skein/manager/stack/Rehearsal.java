@@ -1,8 +1,8 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.admission.RouteSecrets;
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.Stacks;
@@ -246,7 +246,7 @@ final class Rehearsal {
     if (step.action() == ServiceStep.Action.RECREATE) {
       Resources.removeService(scratch, name, step.spec().getName());
     } else if (step.action() == ServiceStep.Action.UPDATE) {
-      var routeless = RouteLabels.without(running.getSpec(), running.getSpec().getRoutesList());
+      var routeless = LabelRoutes.without(running.getSpec(), running.getSpec().getRoutesList());
       var portless = running.toBuilder().setSpec(routeless);
       portless.getEndpointBuilder().clearPorts();
       portless.getSpecBuilder().getEndpointSpecBuilder().clearPorts();

@@ -14,7 +14,9 @@ import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ClusterState;
@@ -24,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /// The steps for a stack's networks, secrets and configs. Each does nothing if it is done already.
 final class Resources {
@@ -33,6 +36,17 @@ final class Resources {
 
   static List<Config> files(StackDefinition definition, Kind<Config> kind) {
     return kind.equals(Kinds.SECRET) ? definition.getSecretsList() : definition.getConfigsList();
+  }
+
+  /// The names of the secrets or configs that a service's tasks and routes use.
+  static Stream<String> namesUsed(ServiceSpec spec, Kind<Config> kind) {
+    var routes = kind.equals(Kinds.SECRET) ? spec.getRoutesList() : List.<Route>of();
+    return Stream.concat(
+        FileReference.of(spec.getTaskTemplate()).stream()
+            .filter(file -> Kinds.of(file).equals(kind))
+            .map(FileReference::name),
+        routes.stream()
+            .flatMap(each -> Stream.of(each.getCertificateSecret(), each.getBasicAuthSecret())));
   }
 
   static <M extends Message> void requireOwn(Kind<M> kind, M object, String stack)
@@ -175,8 +189,7 @@ final class Resources {
     }
     for (var service : state.services().values()) {
       if (!service.getPendingDelete()
-          && FileReference.of(service.getSpec().getTaskTemplate()).stream()
-              .anyMatch(each -> Kinds.of(each).equals(kind) && each.name().equals(name))) {
+          && namesUsed(service.getSpec(), kind).anyMatch(name::equals)) {
         throw invalid("%s %s is in use by service %s", kind, name, service.getSpec().getName());
       }
     }

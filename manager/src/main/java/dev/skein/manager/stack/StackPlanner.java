@@ -5,9 +5,9 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
 import dev.skein.manager.admission.Mutation;
-import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
@@ -300,7 +300,7 @@ public final class StackPlanner implements Planner {
       var routes = routesInTheWay(holder, step);
       if (!routes.isEmpty()) {
         // Admission would refuse a service that only a route wakes, although its own step follows.
-        var rest = RouteLabels.without(holder.getSpec(), routes);
+        var rest = LabelRoutes.without(holder.getSpec(), routes);
         scratch.update(Kinds.SERVICE, holder.toBuilder().setSpec(rest).build());
         return;
       }

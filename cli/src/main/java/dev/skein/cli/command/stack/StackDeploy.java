@@ -20,7 +20,7 @@ import dev.skein.cli.framework.Failures;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.manager.admission.RouteLabels;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
@@ -145,7 +145,7 @@ final class StackDeploy {
         .anyMatch(
             spec ->
                 spec.getRoutesCount() > 0
-                    || spec.getLabelsMap().keySet().stream().anyMatch(RouteLabels::isKey));
+                    || spec.getLabelsMap().keySet().stream().anyMatch(LabelRoutes::isKey));
   }
 
   private static void printUrls(CommandContext context, String stack) {

@@ -3,6 +3,7 @@ package dev.skein.manager.plan.update;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
@@ -17,6 +18,7 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.model.Routes;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -25,6 +27,7 @@ import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -228,14 +231,13 @@ public final class UpdatePlanner implements Planner {
     /// never changes. A route that another service has taken meanwhile stays with that one.
     private void rollBack(Service service, String cause) {
       var previous = Updates.previousSpec(service);
-      var spec = previous.toBuilder().clearRoutes();
+      var taken = new ArrayList<Route>();
       var lost = "";
       for (var route : previous.getRoutesList()) {
         var obstacle = ClusterRoutes.obstacle(state, service.getId(), route);
         var address = Routes.address(route);
-        if (obstacle == null && restoredRoutes.add(address)) {
-          spec.addRoutes(route);
-        } else {
+        if (obstacle != null || !restoredRoutes.add(address)) {
+          taken.add(route);
           lost =
               "; not all routes are restored: "
                   + (obstacle == null ? address + " is in use" : obstacle.reason());
@@ -244,7 +246,7 @@ public final class UpdatePlanner implements Planner {
       plan.update(
           service.toBuilder()
               .addRevisions(Revisions.retired(service))
-              .setSpec(spec)
+              .setSpec(LabelRoutes.without(previous, taken))
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
               .setSpecVersion(service.getSpecVersion() + 1)

@@ -24,8 +24,10 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.Limits;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /// Routes from their admission to the nodes' tables.
@@ -147,5 +149,64 @@ class RouteDispatchTest {
     node.getSpecBuilder().putLabels("edge", "");
     world.change(ChangeSets.update(node.build()).toBuilder());
     assertThat(table(present).getRoutesCount()).isOne();
+  }
+
+  @Test
+  void aServiceAndTheClusterHaveALimitOfRoutes() throws Rejection {
+    assertThatThrownBy(() -> create(many("large", 501))).hasMessageContainingAll("routes", "500");
+    for (var i = 0; i < Limits.ROUTES / 500; i++) {
+      create(many("s" + i, 500));
+    }
+    assertThatThrownBy(() -> create(many("more", 1))).hasMessageContaining("may have 10000 routes");
+    assertThat(update(many("s0", 500).putLabels("a", "b")).getSpec().getRoutesCount())
+        .isEqualTo(500);
+  }
+
+  private static ServiceSpec.Builder many(String name, int routes) {
+    return spec(
+        name,
+        IntStream.range(0, routes)
+            .mapToObj(i -> name + "-" + i + ".test:80")
+            .toArray(String[]::new));
+  }
+
+  private void setLevel(int level) {
+    var cluster = requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(level).build()).toBuilder());
+  }
+
+  @Test
+  void aLabelFromBeforeTheUpgradeMakesNoRouteUntilItIsSetAgain() throws Rejection {
+    setLevel(Feature.FEATURE_OPERATIONS_VALUE);
+    var labelled = spec("a").putLabels("skein.route", "a.test:80").putLabels("skein.route.x", "?");
+    create(labelled);
+    setLevel(Features.PROGRAM);
+    assertThat(update(labelled.putLabels("skein.router", "?")).getSpec().getRoutesList()).isEmpty();
+    assertThatThrownBy(() -> update(labelled.clone().putLabels("skein.route.x", "??")))
+        .hasMessageStartingWith("label skein.route.x: invalid host");
+    update(spec("a"));
+    assertThat(update(labelled.removeLabels("skein.route.x")).getSpec().getRoutesCount()).isOne();
+  }
+
+  @Test
+  void aRouteAloneSufficesForAutoscalingAndHealthChecks() throws Rejection {
+    var spec = spec("a", "a.test:80");
+    spec.getAutoscaleBuilder().setMin(0).setMax(3).setTargetRps(10);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().getHealthcheckBuilder().addTest("TCP");
+    create(spec);
+    assertThat(table(open("n1", Features.PROGRAM)).hasHoldTime()).isTrue();
+    assertThatThrownBy(() -> update(spec.clearRoutes())).hasMessageContaining("add a route");
+  }
+
+  @Test
+  void aGuardedRouteToTheNetworkHostGetsAWarning() throws Rejection {
+    var spec = spec("a", "a.test:80,allow=10.0.0.0/8");
+    spec.getTaskTemplateBuilder().setRuntime("process");
+    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
+    assertThat(
+            admission
+                .admit(world.store.state(), new Mutation.CreateService(request, "a", world.now))
+                .warnings())
+        .anyMatch(each -> each.contains("past a route's allow"));
   }
 }

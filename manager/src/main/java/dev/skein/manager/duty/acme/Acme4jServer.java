@@ -17,7 +17,6 @@ import org.shredzone.acme4j.Status;
 import org.shredzone.acme4j.challenge.Http01Challenge;
 import org.shredzone.acme4j.connector.Resource;
 import org.shredzone.acme4j.exception.AcmeException;
-import org.shredzone.acme4j.toolbox.JSON.Value;
 import org.shredzone.acme4j.toolbox.JSONBuilder;
 
 /// A CA behind acme4j.
@@ -100,13 +99,7 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
       return new AcmeFailure(
           Kind.NO_ORDER, "its status is " + order.getJSON().get("status").asString());
     }
-    var address =
-        challenge.stream()
-            .flatMap(checked -> checked.getJSON().get("validationRecord").asArray().stream())
-            .flatMap(tried -> tried.asObject().get("addressUsed").map(Value::asString).stream())
-            .findFirst();
-    return new AcmeFailure(
-        Kind.INVALID, problem.toString(), AcmeClient.type(problem), address.orElse(""), null);
+    return new AcmeFailure(Kind.INVALID, problem.toString(), AcmeClient.type(problem), null);
   }
 
   @Override

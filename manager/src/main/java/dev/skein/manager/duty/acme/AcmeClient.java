@@ -178,7 +178,7 @@ final class AcmeClient implements AutoCloseable {
           : status < 500 && !type.equals("badNonce")) {
         kind = Kind.REFUSED;
       }
-      return new AcmeFailure(kind, detail, type, "", status >= 400 ? retryAt : null);
+      return new AcmeFailure(kind, detail, type, status >= 400 ? retryAt : null);
     }
   }
 }

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -38,6 +39,12 @@ public final class AcmeDuty extends ThreadDuty {
   private final Confirmations nodes;
   private final Proxies proxies;
   private final InstantSource clock;
+
+  /// What the nodes that serve routes have applied.
+  public interface Confirmations {
+    /// Waits until the connected ones serve the state at `index`; returns those that don't in time.
+    List<String> await(long index, Duration patience) throws InterruptedException;
+  }
 
   public AcmeDuty(ClusterStore store, Confirmations nodes, Proxies proxies, InstantSource clock) {
     super("acme");

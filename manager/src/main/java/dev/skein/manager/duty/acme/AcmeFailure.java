@@ -28,21 +28,17 @@ final class AcmeFailure extends Exception {
   /// The last word of the problem document's type, such as `dns`; or empty.
   final String type;
 
-  /// The address at which the CA looked for the challenge; or empty.
-  final String address;
-
   final @Nullable Instant retryAt;
 
   AcmeFailure(Kind kind, String detail) {
-    this(kind, detail, "", "", null);
+    this(kind, detail, "", null);
   }
 
-  AcmeFailure(Kind kind, String detail, String type, String address, @Nullable Instant retryAt) {
+  AcmeFailure(Kind kind, String detail, String type, @Nullable Instant retryAt) {
     super(detail);
     this.kind = kind;
     this.detail = detail;
     this.type = type;
-    this.address = address;
     this.retryAt = retryAt;
   }
 }

@@ -1,11 +1,9 @@
 package dev.skein.manager.duty.acme;
 
 import dev.skein.manager.duty.acme.AcmeServer.Hint;
-import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateOrder;
 import dev.skein.proto.v1.IssuedCertificate;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -80,8 +78,7 @@ final class Pauses {
   /// A random time in the hint's window, the same at each call. A window that is empty, or that
   /// would let the certificate expire, changes nothing.
   static Instant renewal(Hint hint, IssuedCertificate issued) {
-    var random =
-        Byte.toUnsignedInt(Sha256.of(issued.getChain().getBytes(StandardCharsets.UTF_8))[0]);
+    var random = Math.floorMod(issued.getChain().hashCode(), 256);
     var window = Duration.between(hint.start(), hint.end());
     var at = hint.start().plus(window.dividedBy(256).multipliedBy(random));
     return window.isPositive() && at.isBefore(Times.instant(issued.getNotAfter()))

@@ -12,11 +12,14 @@ final class Problems {
   static final String PACED =
       "the host waits for its turn, because CAs take only 300 new orders in 3 hours";
 
+  static final String UNAVAILABLE = "the CA is unreachable or out of order";
+
   private static final int DETAIL_CHARS_MAX = 400;
   private static final int ADDRESSES_SHOWN = 3;
 
-  /// Go's words for a failed connection, for CAs that don't record the address that they tried.
-  private static final Pattern DIALED = Pattern.compile("dial tcp (\\S{1,47}):\\d+");
+  /// The address that was tried, as Pebble and as Let's Encrypt tell it.
+  private static final Pattern TRIED =
+      Pattern.compile("(?<=dial tcp \\[?)[\\da-f.:]+(?=]?:\\d+: )|\\S+(?=: (Fetching|Invalid) )");
 
   private Problems() {}
 
@@ -27,7 +30,7 @@ final class Problems {
     }
     var cause =
         switch (failure.kind) {
-          case UNAVAILABLE -> "the CA is unreachable or out of order";
+          case UNAVAILABLE -> UNAVAILABLE;
           case UNTRUSTED ->
               "the certificate of the CA's server is not trusted; give a private CA's root with"
                   + " --acme-ca-root";
@@ -69,8 +72,8 @@ final class Problems {
     var door = port == Routes.HTTP_PORT ? "port 80" : "port 80, which must lead to " + port + ",";
     var seen =
         silent ? door + " is closed" : "another server answers on " + door.replaceAll(",$", "");
-    var dialed = DIALED.matcher(detail);
-    var text = failure.address.isEmpty() && dialed.find() ? dialed.group(1) : failure.address;
+    var found = TRIED.matcher(detail);
+    var text = found.find() ? found.group() : "";
     var tried = NumericAddress.parse(text);
     if (tried.isEmpty()) {
       return silent ? seen : "the name points elsewhere, or " + seen;

@@ -1,5 +1,6 @@
 package dev.skein.manager.duty.acme;
 
+import dev.skein.manager.duty.acme.AcmeDuty.Confirmations;
 import dev.skein.manager.duty.acme.AcmeFailure.Kind;
 import dev.skein.manager.duty.acme.AcmeServer.Challenge;
 import dev.skein.manager.duty.acme.AcmeServer.Issued;
@@ -22,6 +23,7 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -137,11 +139,19 @@ final class Steps {
     private void place() throws AcmeFailure, ExecutionException, InterruptedException {
       var renews = agenda.isIssued(certificate);
       var url = server.order(account, host, renews ? certificate.getIssued().getChain() : null);
-      var placed = order.toBuilder().setUrl(url).setKey(newKey()).clearNextAttemptAt();
+      var placed = answered().setUrl(url).setKey(newKey()).clearNextAttemptAt();
       if (order.getFailedChecks() == 0) {
         placed.clearProblem();
       }
       commit(renews ? _ -> {} : this::countOrder, it -> it.setOrder(placed));
+    }
+
+    /// The order once the CA has answered. An outage that is over does not lengthen later pauses.
+    private CertificateOrder.Builder answered() {
+      var next = order.toBuilder();
+      return order.getProblem().startsWith(Problems.UNAVAILABLE)
+          ? next.clearFailures().clearProblem()
+          : next;
     }
 
     private void countOrder(AcmeAccount.Builder next) {
@@ -226,13 +236,12 @@ final class Steps {
 
     void record(AcmeFailure failure) throws ExecutionException, InterruptedException {
       var kind = failure.kind;
-      var failed =
-          order.toBuilder()
-              .setFailures(order.getFailures() + 1)
-              .setFailedChecks(order.getFailedChecks() + (kind == Kind.INVALID ? 1 : 0))
-              .setProblem(Problems.words(failure, agenda.state()))
-              .setSettings(
-                  kind == Kind.INVALID || kind == Kind.RATE_LIMITED ? "" : agenda.settings());
+      var failed = kind == Kind.UNAVAILABLE ? order.toBuilder() : answered();
+      failed
+          .setFailures(failed.getFailures() + 1)
+          .setFailedChecks(order.getFailedChecks() + (kind == Kind.INVALID ? 1 : 0))
+          .setProblem(Problems.words(failure, agenda.state()))
+          .setSettings(kind == Kind.INVALID || kind == Kind.RATE_LIMITED ? "" : agenda.settings());
       if (kind == Kind.INVALID || kind == Kind.NO_ORDER || kind == Kind.NO_ACCOUNT) {
         failed.clearUrl().clearKey().clearToken().clearKeyAuthorization().clearTriggeredAt();
       }
@@ -241,7 +250,8 @@ final class Steps {
       commit(
           kind == Kind.NO_ACCOUNT ? next -> next.clearKey().clearUrl() : _ -> {},
           next -> next.setOrder(failed));
-      LOG.warn("no certificate for {}: {}; next try at {}", host, failed.getProblem(), retryAt);
+      var shown = retryAt.truncatedTo(ChronoUnit.SECONDS);
+      LOG.warn("no certificate for {}: {}; next try at {}", host, failed.getProblem(), shown);
     }
 
     private void save(Consumer<Certificate.Builder> edit)

@@ -123,7 +123,8 @@ final class SimulatedCa implements AcmeServer {
       return answer(new Processing(null));
     }
     if (order.failed) {
-      throw answer(new AcmeFailure(Kind.INVALID, "refused", "connection", "192.0.2.1", null));
+      throw answer(
+          new AcmeFailure(Kind.INVALID, "192.0.2.1: Fetching http://", "connection", null));
     }
     return answer(order.certificate == null ? new Ready() : new Issued(List.of(order.certificate)));
   }

@@ -146,7 +146,7 @@ class StepsTest {
     world.fault =
         () -> {
           calls.add(world.now);
-          return calls.size() == 1 ? new AcmeFailure(Kind.RATE_LIMITED, "", "", "", day(2)) : null;
+          return calls.size() == 1 ? new AcmeFailure(Kind.RATE_LIMITED, "", "", day(2)) : null;
         };
     world.run(MINUTE);
     world.configure(config -> config.setEmail("ops@example.com"));
@@ -188,5 +188,33 @@ class StepsTest {
     assertIssued(world, HOST, 2, "other");
     assertThat(world.certificate(HOST).getIssued().getOrigin()).isEqualTo("https://other.test/");
     assertThat(world.ca.accounts).hasSize(2);
+  }
+
+  @Test
+  void anOutageThatIsOverDoesNotLengthenTheNextPause() throws Exception {
+    world.fault = () -> gone;
+    world.run(Duration.ofHours(1));
+    var calls = new ArrayList<Instant>();
+    world.fault =
+        () -> {
+          calls.add(world.now);
+          return calls.size() == 1 ? new AcmeFailure(Kind.NO_ACCOUNT, "") : null;
+        };
+    world.run(MINUTE.multipliedBy(6));
+    assertThat(calls.get(1)).isBefore(calls.getFirst().plusSeconds(2));
+    assertIssued(world, HOST, 1, "with a new account");
+  }
+
+  @Test
+  void theAddressThatWasTriedIsNamed() {
+    for (var detail :
+        List.of(
+            "During secondary validation: 2001:db8::1: Fetching http://a/: Connection refused",
+            "2001:db8::1: Invalid response from http://a/: 404",
+            "Get http://a/: dial tcp [2001:db8::1]:80: connect: connection refused")) {
+      var failure = new AcmeFailure(Kind.INVALID, detail, "connection", null);
+      assertThat(Problems.words(failure, world.state()))
+          .startsWith("the name points elsewhere, at 2001:db8::1, which");
+    }
   }
 }

@@ -12,6 +12,7 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.io.IOException;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -208,12 +209,15 @@ final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   @Override
-  public void userEventTriggered(ChannelHandlerContext context, Object event) {
+  public void userEventTriggered(ChannelHandlerContext context, Object event) throws IOException {
     if (event instanceof ChannelInputShutdownEvent) {
       finish();
     } else if (event instanceof SslHandshakeCompletionEvent handshake) {
       handshaking = false;
-      if (!handshake.isSuccess()) {
+      if (handshake.isSuccess()) {
+        // In TLS 1.3 the client has the last word, and Nagle's algorithm holds its request back.
+        socket.acknowledge();
+      } else {
         loop.quota.refused("handshake");
       }
     }

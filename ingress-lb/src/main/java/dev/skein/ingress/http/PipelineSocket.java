@@ -207,6 +207,13 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
     return outputEnded;
   }
 
+  /// See [StreamSocket#acknowledge].
+  void acknowledge() throws IOException {
+    if (open) {
+      socket.acknowledge();
+    }
+  }
+
   void reset() {
     try {
       if (open) {

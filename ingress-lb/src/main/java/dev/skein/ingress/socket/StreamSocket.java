@@ -21,6 +21,9 @@ public final class StreamSocket extends LoopSocket {
   /// `EPOLLHUP` of `sys/epoll.h`; the kernel always reports it, and Netty has no constant for it.
   private static final int HANG_UP = 0x10;
 
+  private static final int IPPROTO_TCP = 6;
+  private static final int TCP_QUICKACK = 12;
+
   private static final int FAILED = EpollIoOps.EPOLLERR.value() | HANG_UP;
   private static final int ENDED = EpollIoOps.EPOLLRDHUP.value() | FAILED;
   private static final int READABLE = EpollIoOps.EPOLLIN.value() | ENDED;
@@ -142,6 +145,11 @@ public final class StreamSocket extends LoopSocket {
     } catch (NotYetConnectedException e) {
       throw gone(e);
     }
+  }
+
+  /// Acknowledges at once what has arrived, where the kernel would wait 40 ms for an answer.
+  public void acknowledge() throws IOException {
+    socket.setIntOpt(IPPROTO_TCP, TCP_QUICKACK, 1);
   }
 
   /// Makes the coming close a reset.

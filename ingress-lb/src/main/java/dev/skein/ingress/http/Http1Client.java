@@ -86,6 +86,9 @@ final class Http1Client extends ChannelInboundHandlerAdapter
   private void next(Object first) {
     if (first instanceof ChannelInputShutdownEvent) {
       connection.finish();
+    } else if (!connection.share.tryReclaim()) {
+      ReferenceCountUtil.release(first);
+      refuse("connections", HttpResponseStatus.SERVICE_UNAVAILABLE);
     } else if (first instanceof HttpRequest request
         && request.decoderResult().isSuccess()
         && HttpRules.isValid(request)) {
@@ -195,6 +198,8 @@ final class Http1Client extends ChannelInboundHandlerAdapter
       refuse("slow", HttpResponseStatus.REQUEST_TIMEOUT);
     } else if (input.isEmpty() && connection.hasIdled(nowNanos)) {
       connection.finish();
+    } else {
+      connection.share.lend();
     }
   }
 

@@ -44,6 +44,8 @@ final class Http2Client extends Http2Peer<Http2Client.Request> implements Connec
     super(connection.loop, connection.socket, true, WINDOW_BYTES);
     this.connection = connection;
     creditNanos = loop.now();
+    // Each stream takes its own.
+    connection.share.lend();
   }
 
   void start(ChannelHandler greeting) {

@@ -26,6 +26,11 @@ final class Quota {
   private static final int CONNECTION_UNITS = 2;
 
   private final int max;
+
+  /// Whether descriptors are so much scarcer than the heap that one unit covers a connection's
+  /// heap.
+  private final boolean lending;
+
   private final DescriptorBudget budget;
   private final Map<Object, Integer> usedByOwner = new ConcurrentHashMap<>();
   private final Map<String, Long> refused = new ConcurrentHashMap<>();
@@ -36,7 +41,9 @@ final class Quota {
 
   Quota(int descriptorsMax) {
     // Half of the heap is left to the table and the garbage collector.
-    max = (int) Math.min(descriptorsMax, Runtime.getRuntime().maxMemory() / 2 / UNIT_BYTES);
+    long heapUnits = Runtime.getRuntime().maxMemory() / 2 / UNIT_BYTES;
+    max = (int) Math.min(descriptorsMax, heapUnits);
+    lending = heapUnits / CONNECTION_UNITS >= descriptorsMax;
     budget = new DescriptorBudget(max);
   }
 
@@ -46,7 +53,7 @@ final class Quota {
     Object owner =
         client instanceof Inet6Address ? ByteBuffer.wrap(client.getAddress()).getLong() : client;
     boolean exempt = trusted || client.isLoopbackAddress();
-    var share = new Share(owner, exempt ? max : CLIENT_UNITS_MAX, routeConnections);
+    var share = new Share(owner, exempt ? Integer.MAX_VALUE : CLIENT_UNITS_MAX, routeConnections);
     if (share.tryOpen()) {
       return share;
     }
@@ -56,7 +63,7 @@ final class Quota {
 
   /// Admits a connection to a port with `app=http`; null if it is at one of its limits.
   @Nullable Share admit(Target port, long nowNanos) {
-    var share = new Share(port, max, port.open);
+    var share = new Share(port, Integer.MAX_VALUE, port.open);
     if (port.allowsConnection(nowNanos) && share.tryOpen()) {
       port.connections.increment();
       return share;
@@ -104,6 +111,7 @@ final class Quota {
     private final int ownerMax;
     private final AtomicInteger open;
     private int units;
+    private boolean lent;
 
     private Share(Object owner, int ownerMax, AtomicInteger open) {
       this.owner = owner;
@@ -130,6 +138,20 @@ final class Quota {
       return false;
     }
 
+    /// Lets others use the descriptor for a replica while the connection has no request.
+    void lend() {
+      if (lending && !lent && units > 0) {
+        lent = true;
+        budget.giveBack(1);
+      }
+    }
+
+    /// Ends [#lend]; false if no descriptor is left.
+    boolean tryReclaim() {
+      lent = lent && !budget.tryTake(1, 0);
+      return !lent;
+    }
+
     /// Does nothing after [#close].
     void giveBack(int count) {
       if (units > 0) {
@@ -140,6 +162,8 @@ final class Quota {
     }
 
     void close() {
+      budget.take(lent ? 1 : 0);
+      lent = false;
       giveBack(units);
       open.decrementAndGet();
       if (connections.decrementAndGet() == 0 && retiring) {

@@ -11,6 +11,7 @@ import static dev.skein.ingress.http.TestProxy.endpoint;
 import static dev.skein.ingress.http.TestProxy.route;
 import static dev.skein.ingress.http.TestProxy.service;
 import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -447,6 +448,22 @@ class RouteProxyTest {
     shares.removeLast().close();
     assertThat(quota.admit(InetAddress.ofLiteral("2001:db8::3"), false)).isNotNull();
     assertThat(quota.admit(InetAddress.ofLiteral("2001:db8::3"), true)).isNotNull();
+  }
+
+  @Test
+  void idleConnectionsTakeOneDescriptorEachAndGiveAllBack() {
+    var quota = new Quota(100);
+    for (int round = 0; round < 2; round++) {
+      var shares = new ArrayList<Quota.Share>();
+      for (int i = 0; i < 75; i++) {
+        shares.add(requireNonNull(quota.admit(LOOPBACK, false), "connection " + i));
+        shares.getLast().lend();
+        shares.getLast().lend();
+      }
+
+      assertThat(shares.stream().filter(Quota.Share::tryReclaim)).hasSize(24);
+      shares.forEach(Quota.Share::close);
+    }
   }
 
   private HttpRequest.Builder request() {

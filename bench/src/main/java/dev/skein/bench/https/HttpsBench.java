@@ -91,8 +91,10 @@ public final class HttpsBench {
       if (loads.contains(Load.HANDSHAKE)) {
         Load.HANDSHAKE.measure(site, Site.WITNESS, 1);
       }
-      int each = Math.max(1, Math.min(warmUp, WARM_UP_SECONDS_MAX) / loads.size());
-      loads.forEach(load -> compare(site, load, List.of(skein), 1, each));
+      // In turns, because each new kind of request makes the JVM compile shared code again.
+      for (int turn = 0; turn < Math.min(warmUp, WARM_UP_SECONDS_MAX); turn++) {
+        compare(site, loads.get(turn % loads.size()), List.of(skein), 1, 1);
+      }
       var results = new ArrayList<Comparison>();
       for (var load : loads) {
         compare(site, load, proxies, rounds, seconds)

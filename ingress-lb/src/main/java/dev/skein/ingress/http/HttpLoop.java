@@ -28,6 +28,9 @@ final class HttpLoop extends SocketLoop {
 
   private static final long SHORTAGE_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+  /// A request takes about ten short-lived buffers, and the arena takes two locks for each.
+  private static final int CACHED_BUFFERS = 256;
+
   final Table table;
   final Quota quota;
   final Links links = new Links();
@@ -39,7 +42,7 @@ final class HttpLoop extends SocketLoop {
   private long warnedNanos;
 
   HttpLoop(IoEventLoop io, LongSupplier nanoTime, Table table, Quota quota) {
-    super(io, nanoTime);
+    super(io, nanoTime, CACHED_BUFFERS);
     this.table = table;
     this.quota = quota;
     bufferBytesMax = PlatformDependent.maxDirectMemory() / 2 / table.config.eventLoopThreads();
@@ -77,6 +80,7 @@ final class HttpLoop extends SocketLoop {
 
   private void sweep() {
     long now = now();
+    allocator.trimCurrentThreadCache();
     shortage = quota.isShort() || allocator.pinnedDirectMemory() > bufferBytesMax;
     links.closeIdle(now);
     for (var each : connections.toArray(Connection[]::new)) {

@@ -25,13 +25,15 @@ public record ProxyCommand(
   static final String MAIN = "dev.skein.ingress.process.ProxyMain";
 
   /// The serial collector needs the least memory and has the cheapest barriers. Next to nothing of
-  /// a request survives, so its pauses are short. The rest keeps the JVM out of /tmp.
+  /// a request survives, so its pauses are short, and new objects cost less than Netty's recycled
+  /// ones. The rest keeps the JVM out of /tmp.
   private static final String FLAGS =
       """
       -XX:+UseSerialGC -Xms24m -Xmn12m -Xmx512m -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError
       -XX:TrimNativeHeapInterval=10000 -XX:-UsePerfData -XX:+DisableAttachMechanism
       --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
       -Dio.netty.leakDetection.level=disabled -Dio.netty.machineId=00:00:00:00:00:00
+      -Dio.netty.recycler.maxCapacityPerThread=0
       """;
 
   /// The daemon's start-up cache has most classes that a proxy loads.

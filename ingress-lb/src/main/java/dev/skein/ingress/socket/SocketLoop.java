@@ -29,13 +29,19 @@ public class SocketLoop {
   public final LongSupplier nanoTime;
 
   /// For bytes that a slow peer has not taken yet. Buffers are freed on the thread that made them.
-  public final PooledByteBufAllocator allocator =
-      new PooledByteBufAllocator(true, 0, 1, ARENA_PAGE_BYTES, ARENA_ORDER, 0, 0, false);
+  public final PooledByteBufAllocator allocator;
 
   private final ArrayDeque<LoopSocket> closing = new ArrayDeque<>();
   private @Nullable ByteBuf scratch;
 
   public SocketLoop(IoEventLoop io, LongSupplier nanoTime) {
+    this(io, nanoTime, 0);
+  }
+
+  /// @param cached how many free buffers of each small size the thread keeps until it trims them
+  protected SocketLoop(IoEventLoop io, LongSupplier nanoTime, int cached) {
+    allocator =
+        new PooledByteBufAllocator(true, 0, 1, ARENA_PAGE_BYTES, ARENA_ORDER, cached, 0, false);
     this.io = io;
     this.nanoTime = nanoTime;
   }

@@ -61,6 +61,7 @@ public final class SteppedMesh implements AutoCloseable {
 
   /// Whether no client is connected and no buffer is held, apart from the loop's own.
   public boolean isIdle() {
+    loop.allocator.trimCurrentThreadCache();
     return loop.connections.isEmpty() && loop.buffersInUse() <= 1;
   }
 

@@ -48,7 +48,7 @@ record Comparison(Load load, SequencedMap<Proxy, List<Sample>> samples) {
   Comparison print() {
     var skein = samples.firstEntry().getKey();
     var unit = load == Load.BULK ? "MB per s" : "per s";
-    System.out.printf("%-10s %9s  p99 ms  cpu us  busy  skein's rate; by cpu%n", load, unit);
+    IO.println("%-10s %9s  p99 ms  cpu us  busy  skein's rate; by cpu".formatted(load, unit));
     for (var proxy : samples.keySet()) {
       var line =
           "  %-8s %9.0f %7.1f %7.1f %4.0f%%  "

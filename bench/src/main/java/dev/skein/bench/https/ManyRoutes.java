@@ -29,7 +29,8 @@ final class ManyRoutes {
       for (int service = 0; service < SERVICES; service++) {
         var routes = new JsonArray();
         for (int i = 0; i < ROUTES_EACH; i++) {
-          routes.add(route(host(service, i), ""));
+          // With a path, so that a probe for another one is refused at once, and not held.
+          routes.add(route(host(service, i), "/other"));
         }
         var spec = ProcessService.sleeping("other" + service, 0).spec();
         spec.add("Routes", routes);

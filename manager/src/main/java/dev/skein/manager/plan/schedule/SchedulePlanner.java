@@ -220,6 +220,10 @@ public final class SchedulePlanner implements Planner {
           return;
         }
         next = others.next();
+        if (!next.getNodeId().isEmpty()) {
+          // It waits for one node, and the next round begins with it.
+          break;
+        }
       }
       plan.goOn(Slot.of(next));
     }

@@ -7,11 +7,13 @@ import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.model.Defaults;
+import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -26,6 +28,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +56,7 @@ final class CommitInvariants {
           instanceof ObjectChange<Service>(_, var before, var after)) {
         isScaledWithinItsBounds(before, after);
         publishedPortsAreUnique(commit.after());
+        routesAreUnique(commit.after());
         namesAreUnique(commit.after());
         if (commit.after().service(change.id()) != null) {
           commit
@@ -285,6 +289,19 @@ final class CommitInvariants {
   private record PortKey(int protocol, int port) {
     static PortKey of(PortConfig port) {
       return new PortKey(port.getProtocolValue(), port.getPublishedPort());
+    }
+  }
+
+  private static void routesAreUnique(ClusterState state) {
+    var holders = new HashMap<String, String>();
+    for (var service : state.services().values()) {
+      var spec = service.getSpec();
+      for (var route : service.getPendingDelete() ? List.<Route>of() : spec.getRoutesList()) {
+        var address = Routes.address(route);
+        var holder = holders.put(address, spec.getName());
+        require(
+            holder == null, "services %s and %s have route %s", holder, spec.getName(), address);
+      }
     }
   }
 

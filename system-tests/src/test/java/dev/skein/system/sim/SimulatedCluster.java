@@ -70,6 +70,7 @@ public final class SimulatedCluster {
   private final BudgetInvariant budgets = new BudgetInvariant();
   private final VolumeInvariant volumes = new VolumeInvariant();
   private final boolean hasVolumes;
+  private final boolean hasRoutes;
   private final IdleInvariants whenIdle = new IdleInvariants();
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
   private @Nullable Consumer<String> trace;
@@ -87,6 +88,7 @@ public final class SimulatedCluster {
   /// A cluster with other planners, to test that their bugs are noticed.
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
     hasVolumes = seed / 100 % 10 == 1;
+    hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
     this.hasNetworks = SimulatedNetworks.areIn(seed);
@@ -416,5 +418,10 @@ public final class SimulatedCluster {
   /// never move, which would hide defects of drains and rebalancing in the other seeds.
   boolean hasVolumes() {
     return hasVolumes;
+  }
+
+  /// Whether services may have routes: from seed 200 on in each thousand.
+  boolean hasRoutes() {
+    return hasRoutes;
   }
 }

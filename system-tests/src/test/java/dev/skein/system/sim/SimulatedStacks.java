@@ -138,9 +138,13 @@ final class SimulatedStacks {
     secret += chance.in(3) ? 1 : 0;
     var content = file.getContentBuilder();
     content.addSecretsBuilder().setName("key").setData(ByteString.copyFromUtf8("key " + secret));
+    var routed = chance.of(SHARERS);
     for (var name : SERVICES) {
       if (SHARERS.contains(name) || !chance.in(6)) {
         var service = StackService.newBuilder().setSpec(spec(name, name.equals(broken)));
+        if (name.equals(routed)) {
+          service.getSpecBuilder().putLabels("skein.route", "shop.test:80");
+        }
         for (var other : content.getServicesList()) {
           if (chance.in(2)) {
             service.addDependsOn(dependency(other.getSpec()));

@@ -2,6 +2,8 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.RoutePorts;
+import dev.skein.manager.fact.TaskContent;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
@@ -68,6 +70,10 @@ final class SimulatedUser {
       return;
     }
     var service = chance.of(services);
+    if (cluster.hasRoutes() && chance.in(6)) {
+      reroute(service);
+      return;
+    }
     switch (chance.below(24)) {
       case 0, 1, 2 -> scale(service);
       case 3, 4, 5 -> update(service);
@@ -342,7 +348,27 @@ final class SimulatedUser {
         };
     var spec = withArgs(service, args, chance.in(2));
     SimulatedNetworks.choose(spec.getTaskTemplateBuilder(), state(), chance);
-    update(service, spec.build());
+    update(service, cluster.hasRoutes() && chance.in(2) ? rerouted(service, spec) : spec.build());
+  }
+
+  private void reroute(Service service) {
+    var spec = rerouted(service, service.getSpec().toBuilder());
+    propose(
+        ChangeSets.update(
+            TaskContent.isNewRevision(service.getSpec(), spec)
+                ? revised(service, spec).clearUpdateStatus().build()
+                : service.toBuilder().setSpec(spec).build()));
+  }
+
+  /// Services compete for a few routes, and only the state's claims keep them apart.
+  private ServiceSpec rerouted(Service service, ServiceSpec.Builder spec) {
+    spec.clearRoutes();
+    if (!Jobs.isJob(service) && !chance.in(3)) {
+      spec.addRoutesBuilder()
+          .setHost(chance.of(List.of("a.test", "b.test")))
+          .setTargetPort(chance.between(80, 81));
+    }
+    return RoutePorts.assigned(service.getSpec(), spec.build());
   }
 
   private void update(Service service, ServiceSpec spec) {
@@ -372,7 +398,7 @@ final class SimulatedUser {
             .setSpec(spec)
             .setPreviousSpec(service.getSpec())
             .setPreviousSpecVersion(service.getSpecVersion())
-            .addRevisions(Revisions.current(service))
+            .addRevisions(Revisions.retired(service))
             .setSpecVersion(service.getSpecVersion() + 1);
     if (Jobs.isJob(service)) {
       Jobs.respecify(service, revised, cluster.now());

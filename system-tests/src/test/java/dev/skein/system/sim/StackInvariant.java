@@ -3,6 +3,7 @@ package dev.skein.system.sim;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
@@ -63,7 +64,7 @@ final class StackInvariant {
       if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)
           && after != null
           && SimulatedStacks.owns(after)
-          && (before == null || !before.getSpec().equals(after.getSpec()))
+          && (before == null || !isSameButForLostRoutes(before.getSpec(), after.getSpec()))
           && (before == null || after.hasPreviousSpec() || !Updates.isRollingBack(after))) {
         var name = after.getSpec().getName();
         var service = wanted.get(name);
@@ -80,6 +81,12 @@ final class StackInvariant {
         }
       }
     }
+  }
+
+  /// A service may have to give up its routes before its turn.
+  private static boolean isSameButForLostRoutes(ServiceSpec before, ServiceSpec after) {
+    return after.equals(before)
+        || after.equals(LabelRoutes.without(before, before.getRoutesList()));
   }
 
   private static boolean holds(Dependency dependency, ServiceSpec spec, ClusterState state) {

@@ -101,7 +101,11 @@ final class Relay {
       to.socket().setTcpNoDelay(true);
       var buffer = ByteBuffer.allocate(BUFFER_BYTES);
       while (from.read(buffer.clear()) >= 0) {
-        to.write(buffer.flip());
+        buffer.flip();
+        // On a virtual thread, a blocking channel too may take only a part.
+        while (buffer.hasRemaining()) {
+          to.write(buffer);
+        }
       }
       to.shutdownOutput();
     } catch (IOException e) {

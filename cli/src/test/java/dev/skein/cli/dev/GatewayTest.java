@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.dev.Relay.Place;
 import dev.skein.host.net.Namespace;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -12,8 +13,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -42,6 +46,33 @@ class GatewayTest {
         served.getOutputStream().write("answer".getBytes(UTF_8));
         served.shutdownOutput();
         assertThat(client.getInputStream()).hasContent("answer");
+      }
+    }
+  }
+
+  @Test
+  void aSlowReaderGetsEveryByte() throws IOException {
+    var sent = new byte[16 << 20];
+    new Random(1).nextBytes(sent);
+    try (var server = new ServerSocket(0, 1, SERVER)) {
+      server.setReceiveBufferSize(16 << 10);
+      var port = server.getLocalPort();
+      try (var _ = Relay.tcp(neighbour(3, port), () -> List.of(neighbour(1, port)));
+          var client = new Socket("127.79.0.3", port);
+          var served = server.accept()) {
+        Thread.startVirtualThread(
+            new FutureTask<>(
+                () -> {
+                  client.getOutputStream().write(sent);
+                  client.shutdownOutput();
+                  return true;
+                }));
+        var received = new ByteArrayOutputStream();
+        var piece = new byte[64];
+        for (int count; (count = served.getInputStream().read(piece)) >= 0; ) {
+          received.write(piece, 0, count);
+        }
+        assertThat(Arrays.mismatch(received.toByteArray(), sent)).isEqualTo(-1);
       }
     }
   }

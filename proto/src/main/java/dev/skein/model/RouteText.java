@@ -32,6 +32,7 @@ public final class RouteText {
           "basic-auth");
   private static final Pattern OPTION = Pattern.compile("(?s)[\\w-]+\\s*=.*");
   private static final Pattern SCHEME = Pattern.compile("(?s)[A-Za-z][A-Za-z0-9]*://.*");
+  private static final Pattern TWO_PORTS = Pattern.compile("[^:/]+:[0-9]+:[0-9]+");
 
   private RouteText() {}
 
@@ -82,6 +83,11 @@ public final class RouteText {
     if (slash >= 0 && text.lastIndexOf(':', slash) >= 0) {
       throw new IllegalArgumentException("the port comes last: write HOST/PATH:PORT");
     }
+    if (TWO_PORTS.matcher(text).matches()) {
+      throw new IllegalArgumentException(
+          "a route has one port, the one that the tasks listen on: clients use the cluster's"
+              + " --http-port and --https-port");
+    }
     var end = colon < 0 ? text.length() : colon;
     options.add(Map.entry("host", text.substring(0, slash < 0 ? end : slash)));
     if (slash >= 0) {
@@ -127,6 +133,11 @@ public final class RouteText {
   }
 
   private static IllegalArgumentException unknown(String key) {
+    if (key.contains(".")) {
+      return new IllegalArgumentException(
+          "'%s' is no option: write one route for each host, as HOST[/PATH]:PORT without spaces"
+              .formatted(UserText.oneLine(key)));
+    }
     var known = new ArrayList<>(SETTINGS);
     known.addAll(SWITCHES);
     var nearest = Suggestion.nearest(key, known);

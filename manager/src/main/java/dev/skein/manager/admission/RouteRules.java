@@ -4,8 +4,10 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.LetterCase;
 import dev.skein.model.Mode;
 import dev.skein.model.RouteCheck;
 import dev.skein.model.Routes;
@@ -105,6 +107,20 @@ final class RouteRules {
 
   static List<String> warnings(ClusterState state, ServiceSpec spec) throws Rejection {
     var warnings = new ArrayList<String>();
+    spec.getLabelsMap().keySet().stream()
+        .filter(key -> LetterCase.lower(key).startsWith("skein.rout") && !LabelRoutes.isKey(key))
+        .sorted()
+        .forEach(
+            key ->
+                warnings.add(
+                    "the label %s makes no route: name it skein.route or skein.route.NAME"
+                        .formatted(UserText.oneLine(key))));
+    if (spec.getTaskTemplate().getContainerSpec().getLabelsMap().keySet().stream()
+        .anyMatch(LabelRoutes::isKey)) {
+      warnings.add(
+          "a container's label makes no route: give skein.route to the service, with --label or"
+              + " under deploy.labels");
+    }
     if (spec.getRoutesCount() == 0) {
       return warnings;
     }

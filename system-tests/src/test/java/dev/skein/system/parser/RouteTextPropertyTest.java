@@ -63,6 +63,16 @@ class RouteTextPropertyTest {
   }
 
   @Test
+  void aRouteHasOneHostAndOnePort() {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> RouteText.parse("a.test,b.test:80"))
+        .withMessageContaining("one route for each host");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> RouteText.parse("a.test:443:80"))
+        .withMessageContaining("a route has one port");
+  }
+
+  @Test
   void mistakesSayWhatToWrite() {
     Map.of(
             "https://a.example.com:80", "leave out https://",

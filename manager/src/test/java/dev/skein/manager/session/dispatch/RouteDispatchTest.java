@@ -199,6 +199,22 @@ class RouteDispatchTest {
   }
 
   @Test
+  void aLabelThatOnlyLooksLikeARouteGetsAWarning() throws Rejection {
+    var spec =
+        spec("a").putLabels("skein.routes", "a.test:80").putLabels("skein.route", "b.test:80");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().putLabels("skein.route", "c.test:80");
+    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
+    assertThat(
+            admission
+                .admit(world.store.state(), new Mutation.CreateService(request, "a", world.now))
+                .warnings())
+        .filteredOn(each -> each.contains("makes no route"))
+        .satisfiesExactly(
+            each -> assertThat(each).contains("skein.routes"),
+            each -> assertThat(each).contains("deploy.labels"));
+  }
+
+  @Test
   void aGuardedRouteToTheNetworkHostGetsAWarning() throws Rejection {
     var spec = spec("a", "a.test:80,allow=10.0.0.0/8");
     spec.getTaskTemplateBuilder().setRuntime("process");

@@ -89,12 +89,22 @@ final class RoutingRules {
     }
   }
 
-  /// While routes exist, they can't move to a port that a service publishes.
+  /// While routes exist, they can't move to a port that a service publishes, or to no node.
   static void checkChange(ClusterState state, RoutingConfig config) throws Rejection {
-    var publisher =
-        ClusterRoutes.isEmpty(state) || config.equals(ClusterRoutes.config(state))
-            ? null
-            : ClusterRoutes.publisher(state, config, "");
+    var before = ClusterRoutes.config(state);
+    if (ClusterRoutes.isEmpty(state) || config.equals(before)) {
+      return;
+    }
+    var label = UserText.oneLine(config.getNodeLabel());
+    if (!config.getNodeLabel().equals(before.getNodeLabel())
+        && state.nodes().values().stream()
+            .noneMatch(node -> ClusterRoutes.isChosen(config, node))) {
+      throw invalid(
+          "no node has the label %s, so none would serve the routes: first run \"skein node update"
+              + " --label-add %s NODE\"",
+          label, label);
+    }
+    var publisher = ClusterRoutes.publisher(state, config, "");
     if (publisher != null) {
       throw invalid("%s: choose another one", publisher.reason());
     }

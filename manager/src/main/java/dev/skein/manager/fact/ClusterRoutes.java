@@ -66,7 +66,11 @@ public final class ClusterRoutes {
 
   /// Whether the node has the label for serving routes. Only managers set such labels.
   public static boolean isChosen(ClusterState state, Node node) {
-    var wanted = config(state).getNodeLabel().split("=", 2);
+    return isChosen(config(state), node);
+  }
+
+  public static boolean isChosen(RoutingConfig config, Node node) {
+    var wanted = config.getNodeLabel().split("=", 2);
     var value = node.getSpec().getLabelsMap().get(wanted[0]);
     return wanted[0].isEmpty()
         || (value != null && (wanted.length == 1 || value.equals(wanted[1])));

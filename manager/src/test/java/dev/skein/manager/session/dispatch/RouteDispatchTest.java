@@ -22,6 +22,7 @@ import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Limits;
@@ -224,5 +225,24 @@ class RouteDispatchTest {
                 .admit(world.store.state(), new Mutation.CreateService(request, "a", world.now))
                 .warnings())
         .anyMatch(each -> each.contains("past a route's allow"));
+  }
+
+  @Test
+  void routesDoNotMoveToALabelThatNoNodeHas() throws Rejection {
+    create(spec("a", "a.test:80"));
+    var node = world.nodeOf("n1").toBuilder();
+    node.getSpecBuilder().putLabels("edge", "true");
+    world.change(ChangeSets.update(node.build()).toBuilder());
+
+    assertThatThrownBy(() -> chooseNodes("egde=true"))
+        .hasMessageContainingAll("no node has the label egde=true", "--label-add");
+    chooseNodes("edge=true");
+    chooseNodes("");
+  }
+
+  private void chooseNodes(String label) throws Rejection {
+    var request = UpdateClusterRequest.newBuilder();
+    request.getSpecBuilder().getRoutingBuilder().setNodeLabel(label);
+    admit(new Mutation.UpdateCluster(request.build(), world.now));
   }
 }

@@ -205,7 +205,15 @@ final class MonitoringStoryTest {
       throws Exception {
     m2.cli().ok("exec", "web", "echo", SECRET);
     m2.cli().ok(words("service update -d --replicas 2 --env-add ? web", "KEY=" + SECRET));
-    m1.cli().ok(words("node lead m2"));
+    // On a busy machine, m1 may win the next election before m2 has begun to lead.
+    Await.soon(
+        "m2 leads",
+        () -> {
+          if (!Files.readString(m2.log()).contains("this manager leads")) {
+            m1.cli().ok(words("node lead m2"));
+          }
+          assertThat(m2.log()).content().contains("this manager leads");
+        });
     w1.cli().fails(words("service rm web"));
     long index;
     try (var client = m1.client()) {

@@ -260,8 +260,10 @@ class ProxyProcessTest {
     assertThat(held.get()).endsWith("http");
 
     serve(mesh, plain);
-    assertThat(get(published, "/")).endsWith("tcp");
+    // Until it has read its order, the proxy accepts too.
+    assertThat(get(published, "/")).contains(" 200 ");
     Await.until("the proxy ends", () -> proxies().isEmpty());
+    assertThat(get(published, "/")).endsWith("tcp");
   }
 
   @Test

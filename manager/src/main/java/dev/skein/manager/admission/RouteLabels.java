@@ -1,8 +1,8 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.LabelRoutes;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;

@@ -4,9 +4,9 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.fact.ClusterRoutes;
-import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.LabelRoutes;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Mode;
 import dev.skein.model.RouteCheck;

@@ -2,7 +2,6 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.admission.RouteSecrets;
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.Stacks;
@@ -10,6 +9,7 @@ import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.LabelRoutes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Config;

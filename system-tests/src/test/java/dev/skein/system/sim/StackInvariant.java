@@ -3,12 +3,12 @@ package dev.skein.system.sim;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.manager.fact.Jobs;
-import dev.skein.manager.fact.LabelRoutes;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
+import dev.skein.model.LabelRoutes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Dependency;

@@ -20,7 +20,7 @@ import dev.skein.cli.framework.Failures;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.manager.fact.LabelRoutes;
+import dev.skein.model.LabelRoutes;
 import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;

@@ -1,6 +1,5 @@
-package dev.skein.manager.fact;
+package dev.skein.model;
 
-import dev.skein.model.RouteText;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.List;

@@ -197,7 +197,9 @@ final class ProjectStoryTest {
     var noBuilder = Map.of("SKEIN_BUILDER", directory.resolve("none/buildah").toString());
 
     assertThat(project.skein(lab.node("m3"), noBuilder, "stack", "deploy").ok().text())
-        .isEqualTo("Stack guestbook is up to date (revision 1).");
+        .isEqualTo(
+            "Stack guestbook is up to date (revision 1).\n"
+                + "guestbook_web is at https://guestbook.localhost");
 
     assertThat(taskIds()).hasSameElementsAs(before);
   }

@@ -22,11 +22,15 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -43,6 +47,16 @@ final class ProberTest {
   private Duration.Builder timeout = Duration.newBuilder().setSeconds(30);
   @AutoClose private ServerSocket server;
 
+  /// The garbage collector would close a socket that nothing refers to.
+  private final Queue<Socket> accepted = new ConcurrentLinkedQueue<>();
+
+  @AfterEach
+  void hangUp() throws IOException {
+    for (var socket : accepted) {
+      socket.close();
+    }
+  }
+
   @BeforeEach
   void listen() throws IOException {
     server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
@@ -56,6 +70,7 @@ final class ProberTest {
               try {
                 while (true) {
                   var socket = server.accept();
+                  accepted.add(socket);
                   socket.getOutputStream().write(answer.getBytes(StandardCharsets.US_ASCII));
                 }
               } catch (IOException closed) {

@@ -14,6 +14,8 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.User;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -45,6 +47,9 @@ public final class Kinds {
   public static final Kind<Certificate> CERTIFICATE =
       new NamedKind<>(Certificate.getDefaultInstance(), Limits.CERTIFICATES);
 
+  public static final Kind<User> USER = new NamedKind<>(User.getDefaultInstance(), Limits.OBJECTS);
+  public static final Kind<Token> TOKEN = new Kind<>(Token.getDefaultInstance(), Limits.OBJECTS);
+
   /// In snapshot order: objects come after those they refer to.
   public static final List<Kind<?>> ALL =
       withTheOthers(
@@ -59,7 +64,9 @@ public final class Kinds {
               TASK,
               STACK_DEFINITION,
               STACK,
-              CERTIFICATE));
+              CERTIFICATE,
+              USER,
+              TOKEN));
 
   /// Ordered by number, from 1 without gaps.
   static final List<Kind<?>> NUMBERED =

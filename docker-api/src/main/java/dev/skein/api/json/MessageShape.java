@@ -82,9 +82,16 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
     return shape.fields.size() == 1 ? shape.byName.get("elements") : null;
   }
 
+  private static final Set<String> API_FILES =
+      Set.of(
+          "skein/v1/api.proto",
+          "skein/v1/view.proto",
+          "skein/v1/usage.proto",
+          "skein/v1/lab.proto");
+
   /// Whether the message exists only as a body of the API.
   static boolean isOfApi(Descriptor descriptor) {
-    return descriptor.getFile().getName().equals("skein/v1/api.proto");
+    return API_FILES.contains(descriptor.getFile().getName());
   }
 
   static MessageShape of(Descriptor descriptor) {

@@ -1,12 +1,10 @@
 package dev.skein.api.http;
 
-import static io.netty.handler.codec.http.HttpHeaderNames.ACCEPT;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONNECTION;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_LENGTH;
 import static io.netty.handler.codec.http.HttpHeaderNames.CONTENT_TYPE;
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
 import static io.netty.handler.codec.http.HttpHeaderNames.UPGRADE;
-import static io.netty.handler.codec.http.HttpHeaderNames.USER_AGENT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
@@ -25,6 +23,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -48,9 +47,7 @@ final class Exchange implements Runnable {
   private final String uri;
   private final HttpMethod method;
   private final HttpVersion version;
-  private final String userAgent;
-  private final String accept;
-  private final String registryAuth;
+  private final Head request;
   private final ByteString body;
   private final boolean keepAlive;
   private final boolean asksUpgrade;
@@ -68,14 +65,13 @@ final class Exchange implements Runnable {
       @Nullable Upload upload) {
     this.channel = channel;
     this.server = server;
-    var client = Client.context(channel);
+    var isSecure = channel.pipeline().get(SslHandler.class) != null;
+    this.request = new Head(head.method().name(), head.uri(), head.headers(), isSecure);
+    var client = Client.context(channel).withValue(Head.CURRENT, request);
     this.context = upload == null ? client.withCancellation() : upload.within(client);
     this.uri = head.uri();
     this.method = head.method();
     this.version = head.protocolVersion();
-    this.userAgent = head.headers().get(USER_AGENT, "");
-    this.accept = head.headers().get(ACCEPT, "");
-    this.registryAuth = head.headers().get("X-Registry-Auth", "");
     this.asksUpgrade = head.headers().contains(UPGRADE);
     this.keepAlive = HttpUtil.isKeepAlive(head);
     this.body = body;
@@ -116,8 +112,7 @@ final class Exchange implements Runnable {
 
   private Response answer() {
     try {
-      return context.call(
-          () -> server.router().route(method.name(), uri, userAgent, accept, registryAuth, body));
+      return context.call(() -> server.responder().answer(request, body));
     } catch (Exception e) {
       var change = !method.equals(HttpMethod.GET) && !method.equals(HttpMethod.HEAD);
       return Failures.answer(e, change);

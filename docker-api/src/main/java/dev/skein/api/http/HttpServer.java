@@ -60,7 +60,7 @@ public final class HttpServer implements AutoCloseable {
   private static final long REFUSAL_SECONDS = 2;
 
   private final ApiLimits limits;
-  private final Router router;
+  private final Responder responder;
   private final Map<String, String> headers;
   private final boolean epoll = Epoll.isAvailable();
   private final EventLoopGroup eventLoop =
@@ -78,9 +78,9 @@ public final class HttpServer implements AutoCloseable {
   private @Nullable SocketFile socketFile;
 
   /// @param headers sent with every answer
-  public HttpServer(ApiLimits limits, Router router, Map<String, String> headers) {
+  public HttpServer(ApiLimits limits, Responder responder, Map<String, String> headers) {
     this.limits = limits;
-    this.router = router;
+    this.responder = responder;
     this.headers = Map.copyOf(headers);
   }
 
@@ -111,11 +111,11 @@ public final class HttpServer implements AutoCloseable {
     return listenTcp(tls.address(), sslContext(tls));
   }
 
-  /// Listens without encryption or authentication.
+  /// Listens without encryption or authentication, and returns the bound address.
   ///
   /// @throws IOException if the port is taken
-  public void listenPlain(InetSocketAddress address) throws IOException {
-    listenTcp(address, null);
+  public InetSocketAddress listenPlain(InetSocketAddress address) throws IOException {
+    return listenTcp(address, null);
   }
 
   private InetSocketAddress listenTcp(InetSocketAddress address, @Nullable SslContext tls)
@@ -251,8 +251,8 @@ public final class HttpServer implements AutoCloseable {
     var _ = connection.close();
   }
 
-  Router router() {
-    return router;
+  Responder responder() {
+    return responder;
   }
 
   ApiLimits limits() {

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Finds a request's route, with or without a version prefix. Immutable and thread-safe.
-public final class Router {
+public final class Router implements Responder {
   private static final Pattern VERSIONED = Pattern.compile("/v([0-9]+(?:\\.[0-9]+)?)(/.*)");
   private static final int MAX_QUERY_PARAMETERS = 64;
 
@@ -24,19 +24,12 @@ public final class Router {
 
   /// Answers a request.
   ///
-  /// @param uri from the request line
-  /// @param userAgent the header's value, or ""; likewise `accept`
   /// @throws dev.skein.api.http.ApiException 404 without a matching route, 400 for a malformed URI
-  ///     or an
-  ///     unsupported version
-  public Response route(
-      String method,
-      String uri,
-      String userAgent,
-      String accept,
-      String registryAuth,
-      ByteString body)
-      throws Exception {
+  ///     or an unsupported version
+  @Override
+  public Response answer(Head head, ByteString body) throws Exception {
+    var method = head.method();
+    var uri = head.uri();
     var question = uri.indexOf('?');
     var fullPath = question < 0 ? uri : uri.substring(0, question);
     var version = ApiVersion.MAX;
@@ -62,11 +55,11 @@ public final class Router {
                     path,
                     version,
                     versioned.matches(),
-                    userAgent,
-                    accept,
+                    head.header("User-Agent"),
+                    head.header("Accept"),
                     parameters,
                     query(uri),
-                    registryAuth,
+                    head.header("X-Registry-Auth"),
                     body));
       }
     }

@@ -47,6 +47,18 @@ public interface LocalNode {
     return UserRole.USER_ROLE_ADMIN;
   }
 
+  /// The names and addresses under which clients reach this manager's API port, in lower case and
+  /// without brackets. Empty while the port is closed.
+  default List<String> apiNames() {
+    return List.of();
+  }
+
+  /// `https://HOST[:PORT]` of the API's route, or else of this manager's API port. Null while the
+  /// port is closed.
+  default @Nullable String apiUrl() {
+    return null;
+  }
+
   /// This node's blobs of the cluster's images. Only a member may write to it.
   BlobStore blobs();
 

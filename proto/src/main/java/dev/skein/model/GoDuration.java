@@ -13,6 +13,8 @@ public final class GoDuration {
 
   private static final Pattern PART = Pattern.compile("(?!\\z)([0-9.]*)([^0-9.]*)");
 
+  private static final Pattern DAYS = Pattern.compile("([0-9]{1,9}(?:\\.[0-9]{1,9})?)d(.*)");
+
   private record Part(int digits, BigDecimal nanos) {}
 
   private GoDuration() {}
@@ -44,6 +46,22 @@ public final class GoDuration {
       return nanos.toBigInteger().longValueExact();
     } catch (ArithmeticException e) {
       throw new IllegalArgumentException("duration \"" + text + "\" is longer than 292 years");
+    }
+  }
+
+  /// As [#parse], but the text may begin with days of 24 hours: `7d`, `1d12h`.
+  public static long parseWithDays(String text) {
+    var days = DAYS.matcher(text);
+    try {
+      return parse(
+          days.matches()
+              ? new BigDecimal(days.group(1)).multiply(BigDecimal.valueOf(24)).toPlainString()
+                  + "h"
+                  + days.group(2)
+              : text);
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          "invalid duration \"" + text + "\": use for example 15m, 6h, 7d or 1d12h", e);
     }
   }
 

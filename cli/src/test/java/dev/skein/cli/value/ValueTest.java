@@ -183,4 +183,15 @@ class ValueTest {
     assertThatThrownBy(() -> Timestamp.parse("soon", now, ZoneOffset.UTC))
         .hasMessageContaining("\"soon\"");
   }
+
+  @Test
+  void durationsMayBeginWithDays() {
+    assertThat(GoDuration.parseWithDays("35d")).isEqualTo(GoDuration.parse("840h"));
+    assertThat(GoDuration.parseWithDays("1d12h")).isEqualTo(GoDuration.parseWithDays("1.5d"));
+    assertThat(GoDuration.parseWithDays("90s")).isEqualTo(90_000_000_000L);
+    for (var text : new String[] {"", "d", "7", "-1d", "1d2", "1h1d", "1w", "999999999d"}) {
+      assertThatThrownBy(() -> GoDuration.parseWithDays(text))
+          .hasMessageStartingWith("invalid duration \"" + text + "\"");
+    }
+  }
 }

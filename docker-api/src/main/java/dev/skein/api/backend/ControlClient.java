@@ -13,6 +13,7 @@ import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.UpgradesGrpc;
+import dev.skein.proto.v1.UsageRecordsGrpc;
 import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.Status;
@@ -79,6 +80,13 @@ public final class ControlClient {
   public ImageRecordsGrpc.ImageRecordsBlockingV2Stub images() {
     requireManager();
     return ImageRecordsGrpc.newBlockingV2Stub(stub.getChannel())
+        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /// As [#call], for the history of usage.
+  public UsageRecordsGrpc.UsageRecordsBlockingV2Stub usage() {
+    requireManager();
+    return UsageRecordsGrpc.newBlockingV2Stub(stub.getChannel())
         .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 

@@ -102,6 +102,8 @@ final class AccessStoryTest {
           Map.entry("skein.v1.Membership/JoinRaft", MANAGERS),
           Map.entry("skein.v1.Membership/LeaveRaft", MANAGERS),
           Map.entry("skein.v1.AuditTrail/Read", MANAGERS),
+          Map.entry("skein.v1.UsageRecords/Read", MANAGERS),
+          Map.entry("skein.v1.UsageRecords/Copy", MANAGERS),
           Map.entry("skein.v1.Exec/Run", MANAGERS),
           Map.entry("skein.v1.Exec/Send", MANAGERS),
           Map.entry("skein.v1.ExecRelay/Serve", MEMBERS));

@@ -4,15 +4,23 @@ import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
+import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.StatsRequest;
 import dev.skein.proto.v1.StatsResponse;
+import dev.skein.proto.v1.UsageHistory;
+import dev.skein.proto.v1.UsageQuery;
+import io.grpc.Status;
 import io.grpc.StatusException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 
 /// `/skein/v1/…/stats`: present resource use, as nodes have reported it to the leader.
+/// `/skein/v1/usage` has its history.
 public record StatsRoutes(ControlClient control) {
   public List<Operation<?, ?>> operations() {
     return List.of(
@@ -22,7 +30,55 @@ public record StatsRoutes(ControlClient control) {
         operation("GET /skein/v1/services/{id}/stats", "service.stats", VIEW)
             .answers(StatsResponse.class, request -> of(ObjectKind.OBJECT_KIND_SERVICE, request)),
         operation("GET /skein/v1/nodes/{id}/stats", "node.stats", VIEW)
-            .answers(StatsResponse.class, request -> of(ObjectKind.OBJECT_KIND_NODE, request)));
+            .answers(StatsResponse.class, request -> of(ObjectKind.OBJECT_KIND_NODE, request)),
+        operation("GET /skein/v1/usage?range&service&stack&node", "swarm.usage", VIEW)
+            .answers(UsageHistory.class, this::usage));
+  }
+
+  private UsageHistory usage(ApiRequest<?> request) throws StatusException {
+    var asked = UsageQuery.newBuilder().setRangeSeconds(rangeSeconds(request));
+    var named = 0;
+    for (var service : request.values("service")) {
+      asked.setService(service);
+      named++;
+    }
+    for (var stack : request.values("stack")) {
+      asked.setStack(stack);
+      named++;
+    }
+    for (var node : request.values("node")) {
+      asked.setNode(node);
+      named++;
+    }
+    if (named > 1) {
+      throw ApiException.badRequest("name only one service, stack or node");
+    }
+    try {
+      return control.usage().read(asked.build());
+    } catch (StatusException failure) {
+      throw failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED
+          ? failure
+          : Status.UNIMPLEMENTED
+              .withDescription(
+                  "the leader runs an older version, which keeps no history of usage: update"
+                      + " skein on all managers")
+              .withCause(failure)
+              .asException();
+    }
+  }
+
+  private static int rangeSeconds(ApiRequest<?> request) {
+    var text = Objects.requireNonNullElse(request.query("range"), "1h");
+    Duration range;
+    try {
+      range = Duration.ofNanos(GoDuration.parseWithDays(text));
+    } catch (IllegalArgumentException e) {
+      throw ApiException.badRequest("range: " + e.getMessage());
+    }
+    if (range.compareTo(Duration.ofMinutes(5)) < 0 || range.compareTo(Duration.ofDays(35)) > 0) {
+      throw ApiException.badRequest("range: " + text + " is not between 5m and 35d");
+    }
+    return (int) range.toSeconds();
   }
 
   private StatsResponse of(ObjectKind kind, ApiRequest<?> request) throws StatusException {

@@ -22,11 +22,13 @@ import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeChange;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.RejoinRequest;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.state.ClusterState;
@@ -197,6 +199,12 @@ final class AuditEntry {
         target(commit.getTagsCount() == 0 ? commit.getDigest() : commit.getTags(0));
         detail("Digest", commit.getDigest());
       }
+      case ServiceChange change -> {
+        detail("Replicas", change.hasReplicas() ? Long.toUnsignedString(change.getReplicas()) : "");
+        changes(
+            ServiceChange.getDefaultInstance(), change.toBuilder().clearReplicas().build(), false);
+      }
+      case NodeChange change -> changes(NodeChange.getDefaultInstance(), change, false);
       case RejoinRequest rejoin -> target(rejoin.getRemoteAddr());
       case ExecConfig config -> command(config);
       case ExecRun run -> {

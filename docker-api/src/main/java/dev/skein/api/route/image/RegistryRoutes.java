@@ -101,7 +101,8 @@ public record RegistryRoutes(LocalNode node, ClusterImages cluster) {
     return found.build();
   }
 
-  private ResolvedImage resolve(String name, RegistryAuth auth)
+  /// The digest and the platforms that a name stands for.
+  public ResolvedImage resolve(String name, RegistryAuth auth)
       throws StatusException, InterruptedException {
     var stored =
         cluster.isAvailable() && ImageName.isValid(name)

@@ -15,6 +15,10 @@
     </dependency>
     <dependency>
       <groupId>dev.skein</groupId>
+      <artifactId>skein-host</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.skein</groupId>
       <artifactId>skein-template</artifactId>
     </dependency>
     <dependency>

@@ -34,7 +34,7 @@ class ArchitectureTest {
           "state", Set.of("metrics"),
           "overlay", Set.of("host"),
           "ingress", Set.of("host", "metrics"),
-          "manager", Set.of("state", "metrics", "template"),
+          "manager", Set.of("host", "state", "metrics", "template"),
           "api", Set.of("state", "metrics", "host"),
           "worker", Set.of("overlay", "ingress", "host", "metrics", "template"));
 

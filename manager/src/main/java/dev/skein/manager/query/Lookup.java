@@ -7,6 +7,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
@@ -21,22 +22,20 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /// Resolves a user's reference to an object: by id, then by name (exact case first), then by a
-/// unique id prefix.
+/// unique id prefix. With a [Sight], objects that the caller may not see do not exist.
 public final class Lookup {
   private static final int MATCHES_SHOWN = 5;
 
   private Lookup() {}
 
   /// Ignores services that are being removed.
+  public static Service service(Sight sight, String ref) throws Rejection {
+    return find(
+        sight.state(), Kinds.SERVICE, ref, each -> !each.getPendingDelete() && sight.sees(each));
+  }
+
   public static Service service(ClusterState state, String ref) throws Rejection {
-    var byId = state.service(ref);
-    if (byId != null && !byId.getPendingDelete()) {
-      return byId;
-    }
-    var byName = state.serviceByName(ref);
-    return byName != null
-        ? byName
-        : byPrefix(Kinds.SERVICE, ref, state.services(), service -> !service.getPendingDelete());
+    return service(Sight.all(state), ref);
   }
 
   /// Also matches hostnames, which several nodes may share.
@@ -58,21 +57,45 @@ public final class Lookup {
     return only(Kinds.NODE, ref, exact.isEmpty() ? named : exact);
   }
 
+  public static Task task(Sight sight, String ref) throws Rejection {
+    return object(sight, Kinds.TASK, ref);
+  }
+
   public static Task task(ClusterState state, String ref) throws Rejection {
-    return object(state, Kinds.TASK, ref);
+    return task(Sight.all(state), ref);
   }
 
   /// Includes the predefined networks, and ignores those that are being removed.
+  public static Network network(Sight sight, String ref) throws Rejection {
+    var found = NetworkCatalog.matching(sight.state(), ref);
+    return only(
+        Kinds.NETWORK,
+        ref,
+        found.stream().filter(each -> sight.sees(Kinds.NETWORK, each)).toList());
+  }
+
   public static Network network(ClusterState state, String ref) throws Rejection {
-    return only(Kinds.NETWORK, ref, NetworkCatalog.matching(state, ref));
+    return network(Sight.all(state), ref);
   }
 
   /// Finds an object of any other kind.
+  public static <M extends Message> M object(Sight sight, Kind<M> kind, String ref)
+      throws Rejection {
+    return find(sight.state(), kind, ref, each -> sight.sees(kind, each));
+  }
+
   public static <M extends Message> M object(ClusterState state, Kind<M> kind, String ref)
       throws Rejection {
+    return object(Sight.all(state), kind, ref);
+  }
+
+  private static <M extends Message> M find(
+      ClusterState state, Kind<M> kind, String ref, Predicate<M> counts) throws Rejection {
     var byId = state.objects(kind).get(ref);
-    var found = byId != null ? byId : state.byName(kind, ref);
-    return found != null ? found : byPrefix(kind, ref, state.objects(kind), _ -> true);
+    var found = byId != null && counts.test(byId) ? byId : state.byName(kind, ref);
+    return found != null && counts.test(found)
+        ? found
+        : byPrefix(kind, ref, state.objects(kind), counts);
   }
 
   public static Cluster cluster(ClusterState state) throws Rejection {

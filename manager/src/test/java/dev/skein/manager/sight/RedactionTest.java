@@ -1,4 +1,4 @@
-package dev.skein.node.support;
+package dev.skein.manager.sight;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,20 +1,27 @@
-package dev.skein.node.support;
+package dev.skein.manager.sight;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import dev.skein.host.log.Scrubber;
+import dev.skein.manager.fact.Stacks;
 import dev.skein.state.Kinds;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/// Copies messages without their secrets. Numbers, times and enums stay. Texts and bytes stay only
-/// if they are listed here, so a new field is withheld until somebody decides otherwise.
+/// Copies messages without their secrets, for support bundles and for viewers. Numbers, times and
+/// enums stay. Texts and bytes stay only if they are listed here, so a new field is withheld until
+/// somebody decides otherwise.
 ///
 /// Thread-safe.
-final class Redaction {
+public final class Redaction {
+  /// What a viewer reads in place of a value.
+  public static final String HIDDEN = "<hidden>";
+
   /// Ids, names and addresses: each line has a message and its fields. Every kind of object shows
   /// its id and its name.
   static final Set<String> SHOWN =
@@ -106,6 +113,33 @@ final class Redaction {
           ServiceSpec labels
           """);
 
+  /// What viewers see, who are no strangers: also the nodes' labels, and more settings.
+  static final Set<String> SHOWN_TO_VIEWERS =
+      fields(
+          SHOWN,
+          """
+          AppArmorOptions mode
+          BindOptions propagation
+          ContainerSpec hosts sysctls
+          DeviceMapping path_on_host path_in_container cgroup_permissions
+          DnsConfig nameservers search options
+          EngineDescription labels
+          ImageOptions subpath
+          IpamConfig auxiliary_addresses
+          MountSpec consistency
+          NamedGenericResource kind value
+          NetworkSpec options
+          NodeSpec labels
+          SeccompOptions mode
+          Templating name
+          TlsInfo trust_root cert_issuer_subject cert_issuer_public_key
+          TmpfsOption elements
+          VolumeOptions subpath
+          """);
+
+  /// Labels often hold hashes of passwords, so viewers see only the values of these.
+  private static final Set<String> STACK_LABELS = Set.of(Stacks.LABEL, "com.docker.stack.image");
+
   /// The rest of such an error is the application's output, which may hold anything.
   private static final Pattern HEALTH_OUTPUT =
       Pattern.compile("(?s)(health check failed[^:]{0,40}: ).*");
@@ -115,9 +149,23 @@ final class Redaction {
 
   private final Scrubber scrubber = new Scrubber();
 
+  private final boolean forViewers;
+
+  /// For support bundles.
+  ///
   /// @param known the objects whose withheld values must not appear in free text either
-  Redaction(Iterable<? extends Message> known) {
+  public Redaction(Iterable<? extends Message> known) {
+    this(known, false);
+  }
+
+  Redaction(Iterable<? extends Message> known, boolean forViewers) {
+    this.forViewers = forViewers;
     known.forEach(object -> learn(object, ""));
+  }
+
+  private static Set<String> fields(Set<String> others, String table) {
+    return Stream.concat(others.stream(), fields(table).stream())
+        .collect(Collectors.toUnmodifiableSet());
   }
 
   private static String idsAndNames() {
@@ -146,12 +194,16 @@ final class Redaction {
   private void learn(Object value, String field) {
     switch (value) {
       case List<?> list -> list.forEach(each -> learn(each, field));
-      case MapEntry<?, ?> entry -> learn(entry.getValue(), "");
+      case MapEntry<?, ?> entry -> {
+        if (!isShown(entry, field)) {
+          learn(entry.getValue(), "");
+        }
+      }
       case Message message ->
           message.getAllFields().forEach((inner, each) -> learn(each, inner.getFullName()));
-      case ByteString bytes ->
+      case ByteString bytes when !isShown(field) ->
           learn(bytes.substring(0, Math.min(bytes.size(), LEARNT_MAX)).toStringUtf8(), "");
-      case String text when !SHOWN.contains(field) && !SCRUBBED.contains(field) -> {
+      case String text when !isShown(field) && !SCRUBBED.contains(field) -> {
         var from = nameLength(text, field);
         scrubber.learn(text.substring(from, Math.min(text.length(), from + LEARNT_MAX)));
       }
@@ -160,18 +212,23 @@ final class Redaction {
   }
 
   /// Free text without the withheld values.
-  String scrub(String text) {
-    return scrubber.scrub(text);
+  public String scrub(String text) {
+    return scrubber.scrub(text).replace(Scrubber.REDACTED, placeholder());
+  }
+
+  /// One of Skein's sentences without the withheld values, and without a probe's output.
+  String sentence(String text) {
+    return scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + Scrubber.REDACTED));
   }
 
   /// A copy for strangers' eyes.
-  Message apply(Message message) {
+  public Message apply(Message message) {
     var copy = message.newBuilderForType();
     message
         .getAllFields()
         .forEach(
             (field, value) -> {
-              if (!field.isMapField() || NAMES_ONLY.contains(field.getFullName())) {
+              if (!field.isMapField() || keepsNames(field)) {
                 copy.setField(field, redacted(value, field.getFullName()));
               }
             });
@@ -181,21 +238,43 @@ final class Redaction {
   private Object redacted(Object value, String field) {
     return switch (value) {
       case List<?> list -> list.stream().map(each -> redacted(each, field)).toList();
+      case MapEntry<?, ?> entry when isShown(entry, field) -> entry;
       case MapEntry<?, ?> entry ->
           entry.toBuilder()
-              .setField(entry.getDescriptorForType().findFieldByName("value"), Scrubber.REDACTED)
+              .setField(entry.getDescriptorForType().findFieldByName("value"), placeholder())
               .build();
       case Message message -> apply(message);
-      case ByteString _ -> ByteString.EMPTY;
-      case String text when SHOWN.contains(field) -> text;
-      case String text when SCRUBBED.contains(field) ->
-          scrub(HEALTH_OUTPUT.matcher(text).replaceFirst("$1" + Scrubber.REDACTED));
-      case String text -> text.substring(0, nameLength(text, field)) + Scrubber.REDACTED;
+      case ByteString bytes -> isShown(field) ? bytes : ByteString.EMPTY;
+      case String text when isShown(field) -> text;
+      case String text when SCRUBBED.contains(field) -> sentence(text);
+      case String text -> text.substring(0, nameLength(text, field)) + placeholder();
       default -> value;
     };
   }
 
   private static int nameLength(String text, String field) {
     return NAMES_ONLY.contains(field) ? text.indexOf('=') + 1 : 0;
+  }
+
+  private boolean keepsNames(FieldDescriptor map) {
+    return forViewers
+        ? map.getMessageType().findFieldByName("value").getType() == FieldDescriptor.Type.STRING
+        : NAMES_ONLY.contains(map.getFullName());
+  }
+
+  private boolean isShown(String field) {
+    return (forViewers ? SHOWN_TO_VIEWERS : SHOWN).contains(field);
+  }
+
+  private boolean isShown(MapEntry<?, ?> entry, String field) {
+    return isShown(field) || (forViewers && isShownLabel(entry.getKey().toString()));
+  }
+
+  static boolean isShownLabel(String name) {
+    return STACK_LABELS.contains(name);
+  }
+
+  private String placeholder() {
+    return forViewers ? HIDDEN : Scrubber.REDACTED;
   }
 }

@@ -1,0 +1,41 @@
+package dev.skein.manager.sight;
+
+import dev.skein.manager.fact.Stacks;
+import dev.skein.proto.v1.Event;
+import dev.skein.state.Kinds;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Narrows events. An event has its object's name and labels, so it is judged without the object,
+/// which may be gone.
+final class EventSight {
+  /// The attributes whose values viewers see. The others are labels, and errors, which may quote
+  /// a spec that is gone.
+  private static final Pattern SHOWN =
+      Pattern.compile(
+          "name|revision|state|autoscale|schedule(\\.due)?|service\\.(id|name)|node\\.id"
+              + "|(state|desiredstate|availability|role|replicas|image|updatestate|jobiteration"
+              + "|tags|copies)\\.(old|new)");
+
+  private EventSight() {}
+
+  static @Nullable Event shown(Sight sight, Event event) {
+    var name = event.getAttributesOrDefault("name", "");
+    var stack = event.getAttributesOrDefault(Stacks.LABEL, "");
+    var kind = Kinds.ALL.stream().filter(each -> each.toString().equals(event.getType())).findAny();
+    if (kind.isEmpty() || !sight.sees(kind.get(), name, stack)) {
+      return null;
+    }
+    if (kind.get().equals(Kinds.NODE)
+        || (sight.seesValues() && !kind.get().equals(Kinds.CLUSTER))) {
+      return event;
+    }
+    var shown = event.toBuilder();
+    for (var key : event.getAttributesMap().keySet()) {
+      if (!SHOWN.matcher(key).matches() && !Redaction.isShownLabel(key)) {
+        shown.putAttributes(key, Redaction.HIDDEN);
+      }
+    }
+    return shown.build();
+  }
+}

@@ -51,6 +51,7 @@ public final class Daemon implements AutoCloseable {
       var config =
           ApiConfig.of(options.socket(), options.dataRoot(), version)
               .withMetrics(options.metrics())
+              .withDashboard(options.dashboard())
               .withLimits(ApiLimits.DEFAULT.withMaxConnections(openFiles.apiConnections()));
       var tls = options.apiTls();
       try {

@@ -78,6 +78,12 @@ public final class DaemonCommand implements CommandProvider {
                 "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
                 DaemonCommand::listenAddress),
             Flag.of(
+                "dashboard-listen",
+                "host:port",
+                "Loopback address of the dashboard, once it is asked for (default 127.0.0.1:7080,"
+                    + " or a free port if that is taken)",
+                DaemonCommand::loopbackAddress),
+            Flag.of(
                 "transfer-port",
                 "port",
                 "TCP port on which other nodes get images (default 7946); if it is taken, a free"
@@ -168,6 +174,7 @@ public final class DaemonCommand implements CommandProvider {
         socket(context, arguments),
         apiTls(arguments),
         arguments.get("metrics-addr", InetSocketAddress.class),
+        arguments.get("dashboard-listen", InetSocketAddress.class),
         dataRoot(context, arguments),
         hostname(arguments),
         labels(arguments),
@@ -272,6 +279,16 @@ public final class DaemonCommand implements CommandProvider {
             : new InetSocketAddress(text.substring(0, colon), port);
     if (address.isUnresolved()) {
       throw new IllegalArgumentException("names the unknown host " + address.getHostString());
+    }
+    return address;
+  }
+
+  private static InetSocketAddress loopbackAddress(String text) {
+    var address = text.matches(".*:[0-9]+") ? listenAddress(text) : null;
+    if (address == null || !address.getAddress().isLoopbackAddress()) {
+      throw new IllegalArgumentException(
+          "must be a loopback address with a port, such as 127.0.0.1:7080, because it has no TLS;"
+              + " for the network use 'skein swarm update --api-port'");
     }
     return address;
   }

@@ -9,12 +9,14 @@ import org.jspecify.annotations.Nullable;
 /// @param socket the unix socket's path
 /// @param tls an additional TCP listener; null for the socket alone
 /// @param metrics a plain TCP listener for metrics and health checks only; null for none
+/// @param dashboard the page's loopback address; null for port 7080, or a free one if that is taken
 /// @param stateDirectory the daemon's state directory; only displayed
 /// @param version this program's version; only displayed
 public record ApiConfig(
     Path socket,
     @Nullable Tls tls,
     @Nullable InetSocketAddress metrics,
+    @Nullable InetSocketAddress dashboard,
     Path stateDirectory,
     String version,
     ApiLimits limits) {
@@ -29,18 +31,22 @@ public record ApiConfig(
 
   /// Only the socket, with the default limits.
   public static ApiConfig of(Path socket, Path stateDirectory, String version) {
-    return new ApiConfig(socket, null, null, stateDirectory, version, ApiLimits.DEFAULT);
+    return new ApiConfig(socket, null, null, null, stateDirectory, version, ApiLimits.DEFAULT);
   }
 
   public ApiConfig withTls(Tls tls) {
-    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
+    return new ApiConfig(socket, tls, metrics, dashboard, stateDirectory, version, limits);
   }
 
   public ApiConfig withMetrics(@Nullable InetSocketAddress metrics) {
-    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
+    return new ApiConfig(socket, tls, metrics, dashboard, stateDirectory, version, limits);
+  }
+
+  public ApiConfig withDashboard(@Nullable InetSocketAddress dashboard) {
+    return new ApiConfig(socket, tls, metrics, dashboard, stateDirectory, version, limits);
   }
 
   public ApiConfig withLimits(ApiLimits limits) {
-    return new ApiConfig(socket, tls, metrics, stateDirectory, version, limits);
+    return new ApiConfig(socket, tls, metrics, dashboard, stateDirectory, version, limits);
   }
 }

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// @param socket the control socket
 /// @param apiTls serves the API over TLS as well; null for the socket only
 /// @param metrics serves metrics and health checks over TCP as well; null for the socket only
+/// @param dashboard the page's loopback address; null for the default
 /// @param dataRoot directory of all state
 /// @param hostname the node's name in the swarm
 /// @param labels engine labels, for placement
@@ -29,6 +30,7 @@ public record DaemonOptions(
     Path socket,
     ApiConfig.@Nullable Tls apiTls,
     @Nullable InetSocketAddress metrics,
+    @Nullable InetSocketAddress dashboard,
     Path dataRoot,
     String hostname,
     Map<String, String> labels,

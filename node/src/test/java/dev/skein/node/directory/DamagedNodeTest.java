@@ -107,6 +107,7 @@ final class DamagedNodeTest {
             root.resolve("s.sock"),
             null,
             null,
+            null,
             data,
             "n1",
             Map.of(),

@@ -72,6 +72,23 @@ public final class DevClusterFinder {
     return root.resolve("gateway").resolve("ports");
   }
 
+  /// The file with the port on which a cluster's gateway offers the page. Clusters of releases
+  /// without a page have none.
+  public static Path pagePort(Path root) {
+    return root.resolve("gateway").resolve("page-port");
+  }
+
+  /// The URL of the page, which any of its managers serves; null unless the daemon is a node of a
+  /// local cluster with such a port.
+  public static @Nullable String page(Endpoint daemon, Map<String, String> environment)
+      throws IOException {
+    Path file = pagePort(root(environment));
+    return daemon.toString().startsWith(Endpoint.unix(root(environment)) + "/")
+            && Files.exists(file)
+        ? "http://skein.localhost:" + Files.readString(file).strip()
+        : null;
+  }
+
   /// A warning for each port of these services that a daemon's local cluster can't have on
   /// localhost, where the user would reach another program instead.
   public static List<String> portWarnings(

@@ -43,6 +43,7 @@ import dev.skein.api.route.swarm.UpgradeRoutes;
 import dev.skein.api.route.system.AuditRoutes;
 import dev.skein.api.route.system.EventRoutes;
 import dev.skein.api.route.system.Inventory;
+import dev.skein.api.route.system.LabRoutes;
 import dev.skein.api.route.system.MonitorRoutes;
 import dev.skein.api.route.system.SkeinRoutes;
 import dev.skein.api.route.system.SystemRoutes;
@@ -110,6 +111,8 @@ public final class RouteTable {
     table.addAll(new VolumeRoutes(node).operations());
     table.addAll(new MonitorRoutes(monitor).operations());
     table.addAll(new AuditRoutes(monitor).operations());
+    var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
+    table.addAll(new LabRoutes(lab, node, monitor, gateway::principal).operations());
     table.addAll(new RearrangeRoutes(client).operations());
     table.addAll(new SkeinRoutes(config, client, node, host, clock.instant()).operations());
     table.add(

@@ -12,14 +12,17 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
+import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.util.Base64;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
@@ -48,7 +51,8 @@ public final class EngineClient implements Closeable {
 
   static final String JSON = "application/json";
 
-  private final Endpoint endpoint;
+  private Endpoint endpoint;
+  private @Nullable Login login;
   private final @Nullable TlsFiles tls;
   private int timeoutSeconds;
   private volatile @Nullable HttpConnection connection;
@@ -68,6 +72,12 @@ public final class EngineClient implements Closeable {
     this.endpoint = endpoint;
     this.tls = tls;
     this.timeoutSeconds = timeoutSeconds;
+  }
+
+  /// Shows a token with all further requests; null for none.
+  public EngineClient with(@Nullable Login given) {
+    login = given;
+    return this;
   }
 
   /// The daemon's address.
@@ -405,16 +415,46 @@ public final class EngineClient implements Closeable {
   }
 
   private HttpConnection connect() throws UnreachableException {
+    if (login != null && endpoint instanceof Endpoint.Tcp && tls == null) {
+      return connectToManager(login);
+    }
     try {
-      return HttpConnection.open(endpoint, tls);
+      return HttpConnection.open(endpoint, tls, login == null ? null : login.token());
     } catch (IOException e) {
       throw new UnreachableException(
           "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
     }
   }
 
+  /// Tries the token's addresses in turn, or the one that the user has named.
+  private HttpConnection connectToManager(Login as) throws UnreachableException {
+    StringJoiner failures = new StringJoiner("; ");
+    for (Endpoint each : as.endpoint() == null ? List.of(endpoint) : as.endpoints()) {
+      try {
+        HttpConnection opened = HttpConnection.open(each, null, as.token());
+        endpoint = each;
+        as.reached(each);
+        return opened;
+      } catch (IOException e) {
+        failures.add(
+            each
+                + " ("
+                + (e instanceof UnknownHostException ? "no such host" : e.getMessage())
+                + ")");
+      }
+    }
+    throw new UnreachableException(
+        "Cannot connect to a manager at %s. The token was not sent. Check the cluster's --api-port and --api-name, or name a manager in SKEIN_HOST."
+            .formatted(failures),
+        null);
+  }
+
   private String advice(IOException e) {
     if (endpoint instanceof Endpoint.Unix) {
+      if (login != null && login.token().addresses().isEmpty() && !isDenied(e)) {
+        return "The token names no manager, because it was made while no API port was open: set"
+                   + " SKEIN_HOST=tcp://MANAGER:PORT.";
+      }
       return isDenied(e)
           ? "You may not use this socket: run as its owner or as root."
           : "Is the daemon running?" + DevClusterFinder.sudoAdvice();
@@ -440,9 +480,9 @@ public final class EngineClient implements Closeable {
   }
 
   private String plainTcpAdvice() {
-    return endpoint instanceof Endpoint.Tcp && tls == null
+    return endpoint instanceof Endpoint.Tcp && tls == null && login == null
         ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert"
-            + " and --tlskey."
+            + " and --tlskey. For a manager's --api-port, set SKEIN_TOKEN."
         : "";
   }
 

@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import dev.skein.model.ApiToken;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterOutputStream;
@@ -29,36 +30,48 @@ final class HttpConnection implements Closeable {
   /// Maximum time to connect, in milliseconds.
   static final int CONNECT_TIMEOUT_MS = 10_000;
 
+  /// The same for a manager's API port, where the next manager may be waiting to be tried.
+  private static final int MANAGER_TIMEOUT_MS = 5_000;
+
   private final Closeable transport;
   private final InputStream in;
   private final OutputStream out;
+  private final @Nullable ApiToken token;
   private volatile @Nullable ChunkedOutputStream upload;
 
-  private HttpConnection(Closeable transport, InputStream in, OutputStream out) {
+  private HttpConnection(
+      Closeable transport, InputStream in, OutputStream out, @Nullable ApiToken token) {
     this.transport = transport;
+    this.token = token;
     this.in = new BufferedInputStream(in, 8192);
     this.out = out;
   }
 
-  static HttpConnection open(Endpoint endpoint, @Nullable TlsFiles tls) throws IOException {
+  /// @param token is sent with each request, and never without TLS over TCP
+  static HttpConnection open(Endpoint endpoint, @Nullable TlsFiles tls, @Nullable ApiToken token)
+      throws IOException {
     // Not a type switch: linking one takes several milliseconds at each start.
     if (endpoint instanceof Endpoint.Unix(String path)) {
 
       SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(path));
       return new HttpConnection(
-          channel, Channels.newInputStream(channel), Channels.newOutputStream(channel));
+          channel, Channels.newInputStream(channel), Channels.newOutputStream(channel), token);
     }
     if (endpoint instanceof Endpoint.Ssh ssh) {
       SshChannel channel = SshChannel.open(ssh);
-      return new HttpConnection(channel, channel.in(), channel.out());
+      return new HttpConnection(channel, channel.in(), channel.out(), token);
     }
-    Socket socket = connect((Endpoint.Tcp) endpoint, tls);
-    return new HttpConnection(socket, socket.getInputStream(), socket.getOutputStream());
+    Socket socket = connect((Endpoint.Tcp) endpoint, tls, token);
+    return new HttpConnection(socket, socket.getInputStream(), socket.getOutputStream(), token);
   }
 
-  private static Socket connect(Endpoint.Tcp tcp, @Nullable TlsFiles tls) throws IOException {
+  private static Socket connect(Endpoint.Tcp tcp, @Nullable TlsFiles tls, @Nullable ApiToken token)
+      throws IOException {
     if (tls != null) {
       return TlsConnector.connect(tcp, tls, CONNECT_TIMEOUT_MS);
+    }
+    if (token != null) {
+      return TlsConnector.connect(tcp, token, MANAGER_TIMEOUT_MS);
     }
     Socket socket = new Socket();
     try {
@@ -125,9 +138,12 @@ final class HttpConnection implements Closeable {
     return body == null ? 0 : body.chunks();
   }
 
-  private static StringBuilder head(String method, String target, String accept) {
+  private StringBuilder head(String method, String target, String accept) {
     StringBuilder head = new StringBuilder(200);
     head.append(method).append(' ').append(target).append(" HTTP/1.1\r\nHost: skein");
+    if (token != null) {
+      head.append("\r\nAuthorization: Bearer ").append(token.credential());
+    }
     return head.append("\r\nUser-Agent: skein\r\nAccept: ").append(accept).append("\r\n");
   }
 

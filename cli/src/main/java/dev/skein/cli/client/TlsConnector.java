@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import dev.skein.model.ApiToken;
 import dev.skein.model.KeyFiles;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -8,17 +9,35 @@ import java.nio.file.FileSystemException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
+import java.util.List;
 import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
-/// Opens mutually authenticated TLS 1.3 connections with the JDK's provider. The daemon's
-/// certificate must be signed by the given authority and name the host.
+/// Opens TLS 1.3 connections with the JDK's provider. The daemon's certificate must be signed by
+/// the given authority and name the host.
 final class TlsConnector {
   private TlsConnector() {}
 
+  /// Connects to a manager's API port.
+  static Socket connect(Endpoint.Tcp endpoint, ApiToken token, int timeoutMs) throws IOException {
+    if (token.rootDigest().isEmpty()) {
+      throw new IOException("the token is cut short: it lacks the part after its dot");
+    }
+    try {
+      SSLContext context = SSLContext.getInstance("TLSv1.3");
+      context.init(null, new TrustManager[] {new ManagerTrust(token.rootDigest())}, null);
+      return connect(endpoint, context, timeoutMs, ApiToken.PROTOCOL);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /// Connects with a client certificate.
   static Socket connect(Endpoint.Tcp endpoint, TlsFiles files, int timeoutMs) throws IOException {
     SSLContext context;
     try {
@@ -28,6 +47,12 @@ final class TlsConnector {
     } catch (IOException | GeneralSecurityException e) {
       throw new IOException("cannot use the TLS files: " + e.getMessage(), e);
     }
+    return connect(endpoint, context, timeoutMs);
+  }
+
+  private static Socket connect(
+      Endpoint.Tcp endpoint, SSLContext context, int timeoutMs, String... protocols)
+      throws IOException {
     Socket plain = new Socket();
     try {
       plain.connect(new InetSocketAddress(endpoint.host(), endpoint.port()), timeoutMs);
@@ -40,6 +65,11 @@ final class TlsConnector {
       SSLParameters parameters = socket.getSSLParameters();
       parameters.setEndpointIdentificationAlgorithm("HTTPS");
       parameters.setProtocols(new String[] {"TLSv1.3"});
+      parameters.setApplicationProtocols(protocols);
+      if (endpoint.host().matches("[a-zA-Z]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?")) {
+        // Java sends only a name with a dot by itself, and a route may have none.
+        parameters.setServerNames(List.of(new SNIHostName(endpoint.host())));
+      }
       socket.setSSLParameters(parameters);
       socket.setSoTimeout(timeoutMs);
       socket.startHandshake();

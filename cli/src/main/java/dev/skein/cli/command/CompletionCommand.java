@@ -168,7 +168,7 @@ final class CompletionCommand {
   private static EngineClient client(CommandContext context) {
     if (context.endpoint() instanceof Endpoint.Ssh ssh) {
       context.requireOwnProcess();
-      return new EngineClient(ssh.withoutPrompts(), null, SSH_ANSWER_SECONDS);
+      return new EngineClient(ssh.withoutPrompts(), null, SSH_ANSWER_SECONDS).with(context.login());
     }
     return context.client(ANSWER_SECONDS);
   }

@@ -4,6 +4,7 @@ import com.google.gson.JsonElement;
 import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.Login;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
 import dev.skein.model.UserText;
@@ -38,6 +39,7 @@ public final class CommandContext {
   private @Nullable String tlsCert;
   private @Nullable String tlsKey;
   private @Nullable List<Integer> size;
+  private @Nullable Login login;
   private boolean shared;
   private boolean shareable = true;
 
@@ -285,10 +287,35 @@ public final class CommandContext {
   ///
   /// @throws UsageException if `--host` or `SKEIN_HOST` is malformed, or the context is missing
   public Endpoint endpoint() {
+    Endpoint manager = tokensManager();
+    if (manager != null) {
+      return manager;
+    }
     ContextStore.Context stored = storedContext();
     return stored != null
         ? stored.endpoint()
         : UsageException.unless(() -> Endpoint.of(host, environment, root));
+  }
+
+  /// The token of `SKEIN_TOKEN` or `SKEIN_TOKEN_FILE`; null without one.
+  ///
+  /// @throws UsageException if it is unusable
+  public @Nullable Login login() {
+    if (login == null && Login.isGiven(environment)) {
+      // The resident client must hold no token.
+      requireOwnProcess();
+      boolean isNamed =
+          Endpoint.isGiven(host, environment)
+              || contextName != null
+              || !environment.getOrDefault(ContextStore.VARIABLE, "").isBlank();
+      login = UsageException.unless(() -> Login.of(environment, !isNamed));
+    }
+    return login;
+  }
+
+  private @Nullable Endpoint tokensManager() {
+    Login given = login();
+    return given == null ? null : given.endpoint();
   }
 
   /// The API address for a daemon started here. Never a socket of the local cluster.
@@ -302,6 +329,9 @@ public final class CommandContext {
   ///
   /// @throws UsageException if only some of them are given
   public @Nullable TlsFiles tls() {
+    if (tokensManager() != null) {
+      return null;
+    }
     ContextStore.Context stored = storedContext();
     TlsFiles kept = stored == null ? null : stored.tls();
     // A context's directory takes the place of the variable's.
@@ -326,6 +356,6 @@ public final class CommandContext {
       // The resident client has another working directory, and must hold no keys.
       requireOwnProcess();
     }
-    return new EngineClient(endpoint, tls(), timeoutSeconds);
+    return new EngineClient(endpoint, tls(), timeoutSeconds).with(login());
   }
 }

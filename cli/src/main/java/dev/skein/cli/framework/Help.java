@@ -41,6 +41,8 @@ public final class Help {
             SKEIN_HOST        Daemon to talk to, when --host and --context are not given
             SKEIN_CONTEXT     Context to use, when no host is given
             SKEIN_CERT_PATH   Directory with ca.pem, cert.pem and key.pem for tcp:// hosts
+            SKEIN_TOKEN       A user's token; without a host, it also names the managers
+            SKEIN_TOKEN_FILE  File that holds such a token
 
           Exit codes:
             0    It was done

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.google.gson.JsonArray;
 import dev.skein.cli.train.CannedDaemon;
 import dev.skein.cli.train.CannedDaemon.Answer;
+import dev.skein.model.ApiToken;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -54,6 +55,23 @@ class EngineClientTest {
       assertThat(client.list("/b")).hasSize(4);
       assertThat(daemon.requests()).hasSize(2);
     }
+  }
+
+  @Test
+  void aTokenComesFromAVariableOrAFileAndIsNeverShown() throws IOException {
+    var credential = "skein_" + "k".repeat(25) + "_" + "5e".repeat(32);
+    var text = new ApiToken(credential, "0f".repeat(32), List.of("[::1]:7443", "m2:7443")).text();
+    var file = Files.writeString(directory.resolve("t"), text + "\r\n", StandardCharsets.UTF_16);
+
+    assertThat(Login.of(Map.of("SKEIN_TOKEN_FILE", file.toString()), true).endpoints())
+        .containsExactly(new Endpoint.Tcp("::1", 7443), new Endpoint.Tcp("m2", 7443));
+    assertThat(Login.of(Map.of("SKEIN_TOKEN", text), false).endpoint()).isNull();
+    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN", ""), true))
+        .hasMessage("SKEIN_TOKEN is empty: give it a value, or unset it");
+    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN_FILE", text), true))
+        .hasMessage("SKEIN_TOKEN_FILE: it holds a token and not a file's name: use SKEIN_TOKEN");
+    assertThatThrownBy(() -> Login.of(Map.of("SKEIN_TOKEN", text, "SKEIN_TOKEN_FILE", "t"), true))
+        .hasMessage("set either SKEIN_TOKEN or SKEIN_TOKEN_FILE");
   }
 
   @Test

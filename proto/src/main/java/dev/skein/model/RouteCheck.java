@@ -27,7 +27,7 @@ public final class RouteCheck {
   private RouteCheck() {}
 
   /// The name in lower case and ASCII, without a final dot.
-  static String host(String written) {
+  public static String host(String written) {
     var wildcard = Routes.isWildcard(written) ? "*." : "";
     var name = written.substring(wildcard.length());
     if (NumericAddress.parse(name).isPresent()) {

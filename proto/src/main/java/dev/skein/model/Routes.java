@@ -23,6 +23,10 @@ public final class Routes {
   /// The name of the ports that a task has for routes alone. They are no published ports.
   public static final String PORT_NAME = "skein.route";
 
+  /// Stands for the managers where the route of their API needs a service's id and name. No service
+  /// can have it.
+  public static final String API_SERVICE = "(managers)";
+
   /// Reserved names (RFC 6761, 6762 and 8375), and customary ones that are not in the public DNS.
   private static final List<String> PRIVATE_SUFFIXES =
       List.of(

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.ProxyUpdate;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.TrafficPolicy;
 import java.net.InetAddress;
 import java.time.Duration;
@@ -164,10 +165,14 @@ final class Table {
         (spec.hasHoldTime() ? Times.duration(spec.getHoldTime()) : config.tcp().holdTime())
             .toNanos();
     for (var route : spec.getRoutesList()) {
-      var port = PortConfig.newBuilder().setTargetPort(route.getTargetPort()).build();
+      var port = PortConfig.newBuilder().setTargetPort(route.getTargetPort());
+      if (spec.getServiceId().equals(Routes.API_SERVICE)) {
+        // An upload or an exec takes several connections to the same manager.
+        port.getOptionsBuilder().setAffinity(SessionAffinity.SESSION_AFFINITY_CLIENT);
+      }
       var settings =
           new Target.Settings(
-              pool(route.getTargetPort(), port, before, after),
+              pool(route.getTargetPort(), port.build(), before, after),
               route,
               port.getOptions(),
               hold,

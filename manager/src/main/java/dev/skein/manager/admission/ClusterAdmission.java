@@ -51,6 +51,7 @@ final class ClusterAdmission {
               : request.getSpec();
       check(spec);
       RoutingRules.checkChange(state, spec.getRouting());
+      ApiRules.checkChange(state, spec);
       updated.setSpec(spec);
       schedule(state, cluster.getSpec(), updated);
       if (request.getSpec().getName().isEmpty()) {
@@ -125,6 +126,7 @@ final class ClusterAdmission {
     SpecLimits.checkSize("cluster", spec);
     ServiceSpecRules.checkLabels("cluster", spec.getLabelsMap());
     RoutingRules.check(spec.getRouting());
+    ApiRules.check(spec);
     var dispatcher = spec.getDispatcher();
     Durations.checkAtLeast(
         "heartbeat period",

@@ -3,6 +3,7 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Rejection;
@@ -65,6 +66,13 @@ final class RouteRules {
   static void check(ClusterState state, String id, ServiceSpec spec) throws Rejection {
     var config = ClusterRoutes.config(state);
     for (var port : spec.getEndpointSpec().getPortsList()) {
+      var api = ClusterApi.settings(state);
+      if (ClusterApi.needs(api, port)
+          || (Routes.needs(config, port) && !api.getRoute().isEmpty())) {
+        throw invalid(
+            "port '%d' is already in use by the cluster's API: publish another one",
+            port.getPublishedPort());
+      }
       var owner = Routes.needs(config, port) ? anyOwner(state, id, spec) : null;
       if (owner != null) {
         throw invalid(

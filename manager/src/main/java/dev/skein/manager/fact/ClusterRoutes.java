@@ -39,7 +39,8 @@ public final class ClusterRoutes {
   }
 
   public static boolean isEmpty(ClusterState state) {
-    return !state.claims().valuesWithPrefix(Claims.ROUTES).iterator().hasNext();
+    return ClusterApi.settings(state).getRoute().isEmpty()
+        && !state.claims().valuesWithPrefix(Claims.ROUTES).iterator().hasNext();
   }
 
   /// The ids of the routes' services, one for each route.
@@ -78,6 +79,11 @@ public final class ClusterRoutes {
 
   /// Another service that has the route, or serves its host with other TLS; null if there is none.
   public static @Nullable Obstacle rival(ClusterState state, String serviceId, Route route) {
+    if (route.getHost().equals(ClusterApi.settings(state).getRoute())) {
+      return new Obstacle(
+          Service.getDefaultInstance(),
+          "host %s is already in use by the cluster's api-route".formatted(route.getHost()));
+    }
     var ownerId = state.claims().get(Claims.route(route.getHost(), route.getPath()));
     var owner = ownerId == null || ownerId.equals(serviceId) ? null : state.service(ownerId);
     if (owner != null) {

@@ -1,7 +1,11 @@
 package dev.skein.manager.fact;
 
+import com.google.protobuf.Message;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,10 +14,19 @@ public final class RouteUses {
 
   private RouteUses() {}
 
-  /// A service that is being removed has none.
-  public static List<Route> of(@Nullable Service service) {
-    return service == null || service.getPendingDelete()
-        ? List.of()
-        : service.getSpec().getRoutesList();
+  /// The routes of a service, or the cluster's route for its API. A service that is being removed
+  /// has none.
+  public static List<Route> of(@Nullable Message object) {
+    return switch (object) {
+      case Service service when !service.getPendingDelete() -> service.getSpec().getRoutesList();
+      case Cluster cluster -> ClusterApi.routes(cluster.getSpec().getApi());
+      case null, default -> List.of();
+    };
+  }
+
+  public static List<Route> all(ClusterState state) {
+    var all = new ArrayList<>(of(state.cluster()));
+    state.services().values().forEach(service -> all.addAll(of(service)));
+    return all;
   }
 }

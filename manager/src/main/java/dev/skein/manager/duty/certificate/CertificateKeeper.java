@@ -1,6 +1,7 @@
 package dev.skein.manager.duty.certificate;
 
 import dev.skein.manager.duty.ThreadDuty;
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.member.ca.CertificateFile;
 import dev.skein.manager.member.ca.RouteIssuer;
@@ -89,6 +90,7 @@ public final class CertificateKeeper extends ThreadDuty {
                             instanceof ObjectChange<Service>(_, var before, var after)
                         ? !RouteUses.of(before).equals(RouteUses.of(after))
                         : change.is(Kinds.CERTIFICATE)
+                            || change.is(Kinds.CLUSTER)
                             || (change.is(Kinds.SECRET)
                                 && !commit.after().objects(Kinds.CERTIFICATE).isEmpty()));
   }
@@ -97,11 +99,21 @@ public final class CertificateKeeper extends ThreadDuty {
   @Nullable Instant look() throws InterruptedException {
     var state = store.state();
     var needs = CertificateNeeds.of(state, clock.instant());
-    if (needs.steps().isEmpty()) {
+    // Managers issue the certificates for their API port themselves.
+    var lacksAuthority =
+        ClusterApi.settings(state).getPort() != 0
+            && !Objects.requireNonNull(state.cluster()).hasRouteAuthority();
+    if (needs.steps().isEmpty() && !lacksAuthority) {
       return needs.wakeAt();
     }
     try {
-      take(state, needs.steps());
+      if (lacksAuthority) {
+        var batch = new ArrayList<Change>();
+        var _ = issuer(Objects.requireNonNull(state.cluster()), batch);
+        store.propose(ChangeSets.of(clock.instant(), batch)).get();
+      } else {
+        take(state, needs.steps());
+      }
       return clock.instant();
     } catch (ExecutionException failed) {
       LOG.debug("certificates were not stored: {}", failed.getMessage());

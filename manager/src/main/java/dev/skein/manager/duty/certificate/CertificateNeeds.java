@@ -69,12 +69,10 @@ record CertificateNeeds(List<Step> steps, @Nullable Instant wakeAt) {
   /// The sources by name. The state's names ignore case.
   private static Map<String, RouteTls> wanted(ClusterState state) {
     var wanted = new TreeMap<String, RouteTls>(String.CASE_INSENSITIVE_ORDER);
-    for (var service : state.services().values()) {
-      for (var route : RouteUses.of(service)) {
-        var name = Routes.certificateName(route);
-        if (name != null) {
-          wanted.putIfAbsent(name, Routes.tls(route));
-        }
+    for (var route : RouteUses.all(state)) {
+      var name = Routes.certificateName(route);
+      if (name != null) {
+        wanted.putIfAbsent(name, Routes.tls(route));
       }
     }
     return wanted;

@@ -1,5 +1,7 @@
 package dev.skein.manager.member.ca;
 
+import dev.skein.model.ApiToken;
+import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.RouteAuthority;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -63,8 +65,19 @@ public final class RouteIssuer {
 
   /// Issues a certificate with a new key for an exact or a wildcard host.
   public CertificateBundle issue(String host, Instant now) {
+    return issue(host.length() > NAME_CHARS_MAX ? "O=Skein" : "CN=" + host, List.of(host), now);
+  }
+
+  /// Issues a certificate for a manager's API port. Its chain ends with the root, because tokens
+  /// have only the root's digest.
+  public CertificateBundle issueForManager(List<String> hosts, Instant now) {
+    var own = issue(ApiToken.MANAGER_SUBJECT, hosts, now);
+    return new CertificateBundle(List.of(own.chain().getFirst(), root), own.key());
+  }
+
+  private CertificateBundle issue(String subject, List<String> hosts, Instant now) {
     var keys = CertificateRequest.newKeyPair();
-    var name = new X500Principal(host.length() > NAME_CHARS_MAX ? "O=Skein" : "CN=" + host);
+    var name = new X500Principal(subject);
     try {
       var builder =
           builder(root.getSubjectX500Principal(), name, keys.getPublic(), now, LIFETIME, random)
@@ -81,11 +94,17 @@ public final class RouteIssuer {
               .addExtension(
                   Extension.subjectAlternativeName,
                   false,
-                  new GeneralNames(new GeneralName(GeneralName.dNSName, host)));
+                  new GeneralNames(
+                      hosts.stream().map(RouteIssuer::name).toArray(GeneralName[]::new)));
       return new CertificateBundle(List.of(RootAuthority.sign(builder, key)), keys.getPrivate());
     } catch (IOException | GeneralSecurityException | OperatorCreationException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  private static GeneralName name(String host) {
+    var isAddress = NumericAddress.parse(host).isPresent();
+    return new GeneralName(isAddress ? GeneralName.iPAddress : GeneralName.dNSName, host);
   }
 
   private static X509v3CertificateBuilder builder(

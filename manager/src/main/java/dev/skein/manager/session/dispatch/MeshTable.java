@@ -1,10 +1,13 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.RoutePorts;
+import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
+import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
@@ -16,6 +19,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -67,12 +71,16 @@ final class MeshTable {
   void reset(ClusterState state) {
     dirty.addAll(services.keySet());
     state.services().keys().forEach(dirty::add);
+    dirty.add(Routes.API_SERVICE);
     refresh(state);
   }
 
   /// Updates the services that a commit affects.
   void committed(Commit commit) {
     for (var change : commit.changes()) {
+      if (change.is(Kinds.CLUSTER) || change.is(Kinds.NODE)) {
+        dirty.add(Routes.API_SERVICE);
+      }
       var task = change.of(Kinds.TASK);
       if (task != null) {
         if (isVisible(task.before()) || isVisible(task.after())) {
@@ -112,6 +120,9 @@ final class MeshTable {
     for (var id : dirty) {
       var service = state.service(id);
       var next = service == null ? null : service(state, service);
+      if (id.equals(Routes.API_SERVICE)) {
+        next = managers(state);
+      }
       var before = next == null ? services.remove(id) : services.put(id, next);
       if (next == null ? before != null : !next.equals(before)) {
         unsent.add(id);
@@ -119,6 +130,26 @@ final class MeshTable {
       }
     }
     dirty.clear();
+  }
+
+  /// The API's route, whose endpoints are the managers. Tokens pass the nodes only inside TLS.
+  private static @Nullable MeshService managers(ClusterState state) {
+    var routes = RouteUses.of(state.cluster());
+    if (routes.isEmpty()) {
+      return null;
+    }
+    var route = routes.getFirst().toBuilder().setTls(RouteTls.ROUTE_TLS_PASSTHROUGH);
+    var port = route.getTargetPort();
+    var mesh = MeshService.newBuilder().setServiceId(Routes.API_SERVICE).addRoutes(route);
+    for (var manager : ClusterApi.managers(state)) {
+      if (!reach(manager).isEmpty()) {
+        mesh.addEndpointsBuilder()
+            .setTaskId(manager.getId())
+            .setAddr(reach(manager))
+            .addPorts(PortConfig.newBuilder().setTargetPort(port).setPublishedPort(port));
+      }
+    }
+    return mesh.setServiceName(Routes.API_SERVICE).build();
   }
 
   private static @Nullable MeshService service(ClusterState state, Service service) {

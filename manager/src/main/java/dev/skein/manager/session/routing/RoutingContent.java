@@ -1,5 +1,6 @@
 package dev.skein.manager.session.routing;
 
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.member.ca.CertificateFile;
 import dev.skein.model.Routes;
@@ -12,11 +13,9 @@ import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.ServedCertificate;
-import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
-import dev.skein.state.ObjectChange;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -75,9 +74,7 @@ final class RoutingContent {
 
   RoutingContent(ClusterState state) {
     config = config(state);
-    for (var service : state.services().values()) {
-      RouteUses.of(service).forEach(route -> use(state, route, null));
-    }
+    RouteUses.all(state).forEach(route -> use(state, route, null));
     certificates.changed.clear();
     passwords.changed.clear();
   }
@@ -100,15 +97,14 @@ final class RoutingContent {
     var formerNames = new HashMap<String, @Nullable String>();
     var added = new ArrayList<Route>();
     for (var change : commit.changes()) {
-      if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)) {
-        if (!RouteUses.of(before).equals(RouteUses.of(after))) {
-          for (var route : RouteUses.of(before)) {
-            formerNames.put(route.getHost(), Routes.certificateName(route));
-            count(route, -1);
-          }
-          added.addAll(RouteUses.of(after));
+      if (!RouteUses.of(change.before()).equals(RouteUses.of(change.after()))) {
+        for (var route : RouteUses.of(change.before())) {
+          formerNames.put(route.getHost(), Routes.certificateName(route));
+          count(route, -1);
         }
-      } else if (change.object() instanceof Certificate certificate) {
+        added.addAll(RouteUses.of(change.after()));
+      }
+      if (change.object() instanceof Certificate certificate) {
         refreshCertificate(state, certificate.getSpec().getName());
       } else if (change.is(Kinds.SECRET) && change.object() instanceof Config secret) {
         refreshPasswords(state, secret.getSpec().getName());
@@ -164,6 +160,10 @@ final class RoutingContent {
     var certificate = state.byName(Kinds.CERTIFICATE, name);
     if (certificate != null) {
       var served = served(certificate.getIssued()).setName(name);
+      if (name.equals(ClusterApi.settings(state).getRoute())) {
+        // Only managers end its TLS. The nodes answer its challenges.
+        served.clearChain().clearKey();
+      }
       if (certificate.getSpec().getSource() == RouteTls.ROUTE_TLS_ACME) {
         var order = certificate.getOrder();
         served.setToken(order.getToken()).setKeyAuthorization(order.getKeyAuthorization());

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Specs;
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
@@ -105,6 +106,68 @@ class RouteDispatchTest {
     create(own);
     assertThatThrownBy(() -> update(spec("a", "shop.test:80")))
         .hasMessageContaining("port 443, which is already in use by service 'proxy'");
+  }
+
+  private void setApi(int port, String route, String... names) throws Rejection {
+    var cluster = requireNonNull(world.store.state().cluster());
+    var request = UpdateClusterRequest.newBuilder().setVersion(cluster.getVersion());
+    request
+        .getSpecBuilder()
+        .getApiBuilder()
+        .setPort(port)
+        .setRoute(route)
+        .addAllNames(List.of(names));
+    admit(new Mutation.UpdateCluster(request.build(), world.now));
+  }
+
+  private static ServiceSpec.Builder publishing(String name, int port) {
+    var spec = spec(name);
+    spec.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80).setPublishedPort(port);
+    return spec;
+  }
+
+  @Test
+  void theApiAndServicesShareNoPortAndNoHost() throws Rejection {
+    create(publishing("a", 8080).addRoutes(RouteText.parse("shop.test/cart:80")));
+    assertThatThrownBy(() -> setApi(8080, "")).hasMessageContaining("in use by service 'a'");
+    assertThatThrownBy(() -> setApi(7443, "shop.test")).hasMessageContaining("by service 'a'");
+    update(spec("a"));
+    setApi(7443, "skein.test");
+
+    for (var port : List.of(7443, 443)) {
+      assertThatThrownBy(() -> create(publishing("b", port))).hasMessageContaining("cluster's API");
+    }
+    assertThatThrownBy(() -> create(spec("b", "skein.test/login:80")))
+        .hasMessageContaining("in use by the cluster's api-route");
+  }
+
+  @Test
+  void wrongSettingsOfTheApiAreRefused() {
+    assertThatThrownBy(() -> setApi(65_536, "")).hasMessageContaining("invalid api-port");
+    assertThatThrownBy(() -> setApi(443, "")).hasMessageContaining("a port of the routes");
+    assertThatThrownBy(() -> setApi(0, "skein.test")).hasMessageContaining("give --api-port");
+    assertThatThrownBy(() -> setApi(7443, "*.test")).hasMessageContaining("wildcard");
+    assertThatThrownBy(() -> setApi(7443, "", "a,b")).hasMessageContaining("invalid host");
+    assertThatThrownBy(() -> setApi(7443, "", "A.test")).hasMessageContaining("as a.test");
+  }
+
+  @Test
+  void theRouteOfTheApiPassesTlsThroughToTheManagers() throws Rejection {
+    var session = open("n1", Features.PROGRAM);
+    setApi(7443, "skein.test", "fd00::9");
+    assertThat(table(session).getEndpointsList()).isEmpty();
+
+    var manager = world.nodeOf("n1").toBuilder();
+    manager.getManagerStatusBuilder().setAddr("10.0.0.1:2377");
+    world.change(ChangeSets.update(manager.build()).toBuilder());
+
+    assertThat(table(session).getRoutesList())
+        .containsExactly(RouteText.parse("skein.test:7443,tls=passthrough"));
+    assertThat(table(session).getEndpointsList())
+        .extracting(each -> each.getAddr() + ":" + each.getPorts(0).getPublishedPort())
+        .containsExactly(DispatchWorld.addressOf("n1") + ":7443");
+    assertThat(ClusterApi.addresses(world.store.state()))
+        .containsExactly("skein.test:443", "[fd00::9]:7443", "10.0.0.1:7443");
   }
 
   @Test

@@ -144,6 +144,19 @@ class RoutingDispatchTest {
   }
 
   @Test
+  void nodesAnswerTheChallengeForTheApiButNeverGetItsKey() {
+    certificate("skein.example.com", "chain");
+    var session = open("n1");
+    var cluster = requireNonNull(world.store.state().cluster()).toBuilder();
+    cluster.getSpecBuilder().getApiBuilder().setPort(7443).setRoute("skein.example.com");
+    world.change(ChangeSets.update(cluster.build()).toBuilder());
+
+    var challenge = ServedCertificate.newBuilder().setName("skein.example.com").setToken("t");
+    assertThat(certificates(session)).containsExactly(challenge.setKeyAuthorization("t.a").build());
+    assertThat(certificates(open("n2"))).isEqualTo(certificates(session));
+  }
+
+  @Test
   void keysComeBeforeTheTableAndRemovalsAndTheIndexAfterIt() {
     certificate("a.example.com", "a");
     certificate("b.example.com", "b");

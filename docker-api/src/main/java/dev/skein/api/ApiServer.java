@@ -8,6 +8,8 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
+import dev.skein.api.login.Authenticator;
+import dev.skein.api.operation.Entrance;
 import dev.skein.api.operation.Gateway;
 import dev.skein.api.route.RouteTable;
 import dev.skein.api.route.system.MonitorRoutes;
@@ -54,7 +56,9 @@ public final class ApiServer implements AutoCloseable {
       RandomGenerator random)
       throws IOException {
     socket = config.socket();
-    var router = new Router(RouteTable.of(config, control, node, monitor, clock, random));
+    var logins = new Authenticator(node, control, monitor, clock);
+    var table = RouteTable.of(config, control, node, monitor, clock, random);
+    var router = new Router(new Entrance(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
     try {
       http.listenUnix(config.socket());

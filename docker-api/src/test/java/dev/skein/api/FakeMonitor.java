@@ -17,6 +17,11 @@ final class FakeMonitor implements Monitor {
   }
 
   @Override
+  public void recordFailedCall(AuditRecord.Builder record) {
+    record(record);
+  }
+
+  @Override
   public AuditRecords audit(AuditQuery query) {
     return AuditRecords.newBuilder().addAllRecords(records).build();
   }

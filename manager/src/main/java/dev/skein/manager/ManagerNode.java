@@ -6,6 +6,7 @@ import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.OldLeader;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.control.ImageRecordsService;
+import dev.skein.manager.control.TokenService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
 import dev.skein.manager.duty.acme.AcmeDuty;
@@ -191,6 +192,7 @@ public final class ManagerNode implements AutoCloseable {
             execs.relay(),
             new TransferService(store::state, raft::isLeader),
             auditTrail,
+            new TokenService(store, mutations, config.random(), config.clock()),
             new ControlService(
                 store,
                 mutations,
@@ -252,7 +254,12 @@ public final class ManagerNode implements AutoCloseable {
             ControlService.NON_BLOCKING,
             (call, headers) -> raft.isLeader() && callers.isFromManager(call, headers),
             calls);
-    return builder.directExecutor().callExecutor(threads).intercept(callers).build().start();
+    return builder
+        .directExecutor()
+        .callExecutor(threads)
+        .intercept(callers.resolving(store, config.clock()))
+        .build()
+        .start();
   }
 
   private String localName() {

@@ -50,6 +50,11 @@ final class NodeMonitor implements Monitor {
   }
 
   @Override
+  public void recordFailedCall(AuditRecord.Builder record) {
+    audit.recordFailedCall(record);
+  }
+
+  @Override
   public AuditRecords audit(AuditQuery query) throws InterruptedException {
     var member = node.member();
     var manager = member == null ? null : member.manager().running();

@@ -19,11 +19,16 @@ public final class Principals {
   public static final Metadata.Key<Principal> HEADER =
       ProtoUtils.keyForProto(Principal.getDefaultInstance());
 
-  /// The principal of the call that a manager serves on this thread; outside calls, the leader.
+  /// Has no rights.
+  public static final Principal NOBODY = Principal.newBuilder().setUser("anonymous").build();
+
+  /// For what the leader does of its own accord.
+  public static final Principal LEADER =
+      Principal.newBuilder().setUser("leader").setRole(UserRole.USER_ROLE_ADMIN).build();
+
+  /// The principal of the request or call that this thread serves; outside them, [#NOBODY].
   public static final Context.Key<Principal> CURRENT =
-      Context.keyWithDefault(
-          "skein-principal",
-          Principal.newBuilder().setUser("leader").setRole(UserRole.USER_ROLE_ADMIN).build());
+      Context.keyWithDefault("skein-principal", NOBODY);
 
   private Principals() {}
 
@@ -40,7 +45,15 @@ public final class Principals {
         .formatted(name, principal.getUser());
   }
 
-  /// Adds the [#HEADER] to each call.
+  /// The principal in the audit log: `uid=0`, or `user=alice token=ID`.
+  public static String audited(Principal principal) {
+    var user = principal.getUser();
+    return principal.getTokenId().isEmpty()
+        ? user
+        : (user.contains("=") ? user : "user=" + user) + " token=" + principal.getTokenId();
+  }
+
+  /// Adds the [#HEADER] to each call. For a token it has only the id, which the leader looks up.
   ///
   /// @param current asked on the caller's thread
   public static ClientInterceptor vouching(Supplier<Principal> current) {
@@ -49,7 +62,11 @@ public final class Principals {
       public <Q, A> ClientCall<Q, A> interceptCall(
           MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
         var headers = new Metadata();
-        headers.put(HEADER, current.get());
+        var principal = current.get();
+        var tokenId = principal.getTokenId();
+        headers.put(
+            HEADER,
+            tokenId.isEmpty() ? principal : Principal.newBuilder().setTokenId(tokenId).build());
         return MetadataUtils.newAttachHeadersInterceptor(headers)
             .interceptCall(method, options, next);
       }

@@ -27,6 +27,9 @@ public interface Monitor {
   /// Appends to this node's audit log; see [AuditLog#record].
   void record(AuditRecord.Builder record);
 
+  /// See [AuditLog#recordFailedCall].
+  void recordFailedCall(AuditRecord.Builder record);
+
   /// Reads this node's audit log and, on a manager, those of the other managers. Blocks.
   AuditRecords audit(AuditQuery query) throws InterruptedException;
 }

@@ -1,13 +1,21 @@
 package dev.skein.api.http;
 
+import java.util.Map;
+
 /// An error answer: an HTTP status and a message for the user. The message names the problem, the
 /// offending value and the remedy, and holds no secrets.
 public final class ApiException extends RuntimeException {
   private final int httpStatus;
   private final String message;
+  private final transient Map<String, String> headers;
 
   /// @param httpStatus 400-599
   public ApiException(int httpStatus, String message) {
+    this(httpStatus, message, Map.of());
+  }
+
+  /// @param headers of the answer
+  public ApiException(int httpStatus, String message, Map<String, String> headers) {
     // No stack trace: this is an answer, not a fault.
     super(message, null, false, false);
     if (httpStatus < 400 || httpStatus > 599) {
@@ -15,6 +23,11 @@ public final class ApiException extends RuntimeException {
     }
     this.httpStatus = httpStatus;
     this.message = message;
+    this.headers = headers;
+  }
+
+  public Map<String, String> headers() {
+    return headers;
   }
 
   /// 400-599.
@@ -30,6 +43,11 @@ public final class ApiException extends RuntimeException {
   /// 400: the request is invalid.
   public static ApiException badRequest(String message) {
     return new ApiException(400, message);
+  }
+
+  /// 401: the request shows no valid token.
+  public static ApiException unauthorized(String message) {
+    return new ApiException(401, message, Map.of("WWW-Authenticate", "Bearer"));
   }
 
   /// 404: the named object does not exist.

@@ -1,5 +1,6 @@
 package dev.skein.api.http;
 
+import dev.skein.model.Principals;
 import io.grpc.Context;
 import io.netty.channel.Channel;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
@@ -9,16 +10,30 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 
 /// The other end of a connection, as the kernel or its certificate names it. Nothing in a request
 /// changes it.
 ///
 /// @param user `uid=0`, with `auid=1000` for the user who logged in, or `tls=` and a subject
 /// @param from `pid=123`, or an IP address
-public record Client(String user, String from) {
-  private static final Client UNKNOWN = new Client("unknown", "unknown");
+/// @param trust of the listener that has accepted it
+public record Client(String user, String from, Trust trust) {
+  /// What a listener grants to a request without a token.
+  public enum Trust {
+    /// Only `/_ping`.
+    NOBODY,
+    /// Everything, because the socket's permissions or a certificate have admitted the client.
+    ADMIN
+  }
+
+  /// Of a connection; [Trust#NOBODY] unless its listener sets it.
+  static final AttributeKey<Trust> TRUST = AttributeKey.valueOf("trust");
+
+  private static final Client UNKNOWN = new Client("unknown", "unknown", Trust.NOBODY);
   private static final AttributeKey<Client> KNOWN = AttributeKey.valueOf("client");
   private static final Context.Key<Client> CURRENT = Context.keyWithDefault("client", UNKNOWN);
+  private static final Context.Key<Runnable> HANG_UP = Context.keyWithDefault("hang-up", () -> {});
 
   /// The login id of processes that no login started.
   private static final String NO_LOGIN = "4294967295";
@@ -28,6 +43,16 @@ public record Client(String user, String from) {
     return CURRENT.get();
   }
 
+  /// Closes the connection of the request that this thread answers. Any thread may run it.
+  public static Runnable hangUp() {
+    return HANG_UP.get();
+  }
+
+  /// The current context with this client.
+  public Context asCurrent() {
+    return Context.current().withValue(CURRENT, this);
+  }
+
   /// The context for a request. Call it on the event loop: a client may hang up at once, and a
   /// closed connection names nobody.
   static Context context(Channel connection) {
@@ -35,23 +60,30 @@ public record Client(String user, String from) {
     if (known.get() == null) {
       known.set(identify(connection));
     }
-    return Context.ROOT.withValue(CURRENT, known.get());
+    Runnable hangUp =
+        () -> {
+          var _ = connection.close();
+        };
+    return Context.ROOT.withValues(CURRENT, known.get(), HANG_UP, hangUp);
   }
 
   private static Client identify(Channel connection) {
+    var trust = Objects.requireNonNullElse(connection.attr(TRUST).get(), Trust.NOBODY);
     try {
-      var tls = connection.pipeline().get(SslHandler.class);
-      if (tls != null && connection.remoteAddress() instanceof InetSocketAddress address) {
-        return new Client(
-            "tls=" + tls.engine().getSession().getPeerPrincipal().getName(),
-            address.getAddress().getHostAddress());
+      if (connection.remoteAddress() instanceof InetSocketAddress address) {
+        var tls = connection.pipeline().get(SslHandler.class);
+        var user =
+            tls != null && trust == Trust.ADMIN
+                ? "tls=" + tls.engine().getSession().getPeerPrincipal().getName()
+                : Principals.NOBODY.getUser();
+        return new Client(user, address.getAddress().getHostAddress(), trust);
       }
       if (connection instanceof EpollDomainSocketChannel unix) {
         var peer = unix.peerCredentials();
-        return new Client(
-            "uid=" + Integer.toUnsignedString(peer.uid()) + login(peer.pid()), "pid=" + peer.pid());
+        var user = "uid=" + Integer.toUnsignedString(peer.uid()) + login(peer.pid());
+        return new Client(user, "pid=" + peer.pid(), trust);
       }
-      return UNKNOWN;
+      return new Client(UNKNOWN.user, UNKNOWN.from, trust);
     } catch (IOException e) {
       return UNKNOWN;
     }

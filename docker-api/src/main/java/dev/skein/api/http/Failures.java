@@ -3,6 +3,7 @@ package dev.skein.api.http;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
+import java.util.HashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,6 +19,7 @@ public final class Failures {
   ///     and 503 that it was not
   public static Response answer(Throwable failure, boolean change) {
     return switch (failure) {
+      case ApiException e when !e.headers().isEmpty() -> withHeaders(e);
       case ApiException e -> Response.error(e.httpStatus(), e.getMessage());
       case StatusException e -> answer(e.getStatus(), change);
       case StatusRuntimeException e -> answer(e.getStatus(), change);
@@ -27,6 +29,13 @@ public final class Failures {
         yield Response.error(500, "internal error, see the daemon's log: " + failure);
       }
     };
+  }
+
+  private static Response withHeaders(ApiException e) {
+    var headers = new HashMap<>(e.headers());
+    headers.put("content-type", "application/json");
+    var body = ((Response.Json) Response.error(e.httpStatus(), e.getMessage())).body();
+    return new Response.Text(e.httpStatus(), body + "\n", headers);
   }
 
   /// The failure's message, for a user who is already receiving a stream.

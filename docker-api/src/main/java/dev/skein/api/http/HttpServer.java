@@ -2,6 +2,7 @@ package dev.skein.api.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.api.http.Client.Trust;
 import dev.skein.model.KeyFiles;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
@@ -92,14 +93,19 @@ public final class HttpServer implements AutoCloseable {
     socketFile = file;
     var bound = file.bindPath();
     if (epoll) {
-      bind(EpollServerDomainSocketChannel.class, new DomainSocketAddress(bound.toFile()), null);
+      bind(
+          EpollServerDomainSocketChannel.class,
+          new DomainSocketAddress(bound.toFile()),
+          null,
+          Trust.ADMIN);
     } else {
       // Netty's portable unix sockets can't be half-closed.
       LOG.warn(
           "exec and attach lose output on {}, because Netty's native library can't be loaded: {}",
           path,
           Epoll.unavailabilityCause().toString());
-      bind(NioServerDomainSocketChannel.class, UnixDomainSocketAddress.of(bound), null);
+      bind(
+          NioServerDomainSocketChannel.class, UnixDomainSocketAddress.of(bound), null, Trust.ADMIN);
     }
     file.publish();
   }
@@ -108,21 +114,21 @@ public final class HttpServer implements AutoCloseable {
   ///
   /// @throws IOException if the certificates or key are unusable, or the port is taken
   public InetSocketAddress listenTls(ApiConfig.Tls tls) throws IOException {
-    return listenTcp(tls.address(), sslContext(tls));
+    return listenTcp(tls.address(), sslContext(tls), Trust.ADMIN);
   }
 
   /// Listens without encryption or authentication, and returns the bound address.
   ///
   /// @throws IOException if the port is taken
   public InetSocketAddress listenPlain(InetSocketAddress address) throws IOException {
-    return listenTcp(address, null);
+    return listenTcp(address, null, Trust.NOBODY);
   }
 
-  private InetSocketAddress listenTcp(InetSocketAddress address, @Nullable SslContext tls)
-      throws IOException {
+  private InetSocketAddress listenTcp(
+      InetSocketAddress address, @Nullable SslContext tls, Trust trust) throws IOException {
     Class<? extends ServerChannel> type =
         epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
-    return (InetSocketAddress) bind(type, address, tls).localAddress();
+    return (InetSocketAddress) bind(type, address, tls, trust).localAddress();
   }
 
   private static SslContext sslContext(ApiConfig.Tls tls) throws IOException {
@@ -140,12 +146,16 @@ public final class HttpServer implements AutoCloseable {
   }
 
   private Channel bind(
-      Class<? extends ServerChannel> type, SocketAddress address, @Nullable SslContext tls)
+      Class<? extends ServerChannel> type,
+      SocketAddress address,
+      @Nullable SslContext tls,
+      Trust trust)
       throws IOException {
     var binding =
         new ServerBootstrap()
             .group(eventLoop)
             .channel(type)
+            .childAttr(Client.TRUST, trust)
             .childHandler(
                 new ChannelInitializer<Channel>() {
                   @Override

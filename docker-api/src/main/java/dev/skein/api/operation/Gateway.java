@@ -13,17 +13,15 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
+import io.grpc.Context;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Every request passes here on its way to its operation: checks the caller's access, and writes
-/// the audit log. Thread-safe.
+/// Every request passes here on its way to its operation: finds out who asks, checks their access,
+/// and writes the audit log. Thread-safe.
 public final class Gateway {
-  /// A certificate's subject may be of any length, and gRPC limits the size of headers.
-  private static final int USER_CHARS_MAX = 1024;
-
   private final LocalNode node;
   private final Monitor monitor;
   private final InstantSource clock;
@@ -35,13 +33,16 @@ public final class Gateway {
     this.clock = clock;
   }
 
-  /// Who has made the request that this thread answers.
+  /// The current context for requests of a principal that the caller has authenticated. The caller
+  /// must also end them; see [dev.skein.api.login.Authenticator#watch].
+  public static Context as(Principal principal, String address) {
+    var client = new Client(principal.getUser(), address, Client.Trust.NOBODY);
+    return client.asCurrent().withValue(Entrance.GIVEN, principal);
+  }
+
+  /// Who has made the request that this thread answers; nobody unless it has passed an [Entrance].
   public Principal principal() {
-    var user = Client.current().user();
-    return Principal.newBuilder()
-        .setUser(user.substring(0, Math.min(user.length(), USER_CHARS_MAX)))
-        .setRole(node.roleOf(user))
-        .build();
+    return Principals.CURRENT.get();
   }
 
   /// The routes that serve the operations, in the same order.
@@ -85,7 +86,7 @@ public final class Gateway {
       entry.failed(e, response);
     }
     // Before the client can learn the outcome.
-    record(entry.describing(request), declaration.audit());
+    record(entry.describing(request).setUser(Principals.audited(principal)), declaration.audit());
     return response;
   }
 

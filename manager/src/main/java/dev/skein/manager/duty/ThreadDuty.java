@@ -1,10 +1,12 @@
 package dev.skein.manager.duty;
 
+import dev.skein.model.Principals;
+import io.grpc.Context;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/// A duty that runs on a new virtual thread for each leadership.
+/// A duty that runs on a new virtual thread for each leadership, with the leader's rights.
 public abstract class ThreadDuty implements LeaderDuty {
   private final String name;
   private @Nullable Thread thread;
@@ -24,7 +26,8 @@ public abstract class ThreadDuty implements LeaderDuty {
 
   @Override
   public final void begin() {
-    thread = Thread.ofVirtual().name(name).start(this::runToEnd);
+    var asLeader = Context.ROOT.withValue(Principals.CURRENT, Principals.LEADER);
+    thread = Thread.ofVirtual().name(name).start(asLeader.wrap(this::runToEnd));
   }
 
   private void runToEnd() {

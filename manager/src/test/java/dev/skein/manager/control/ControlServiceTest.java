@@ -15,6 +15,7 @@ import dev.skein.manager.duty.backup.RestoredState;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.CallThreads;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
 import dev.skein.model.Times;
@@ -171,6 +172,7 @@ class ControlServiceTest {
                       threads.execute(task);
                     }))
             .addService(service)
+            .intercept(CallerInterceptor.forLocalCalls("m1"))
             .build()
             .start();
     channel = InProcessChannelBuilder.forName(name).executor(threads).build();

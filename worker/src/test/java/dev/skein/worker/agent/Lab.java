@@ -8,6 +8,7 @@ import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.model.Principals;
 import dev.skein.model.Times;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.Attachment;
@@ -442,7 +443,10 @@ public final class Lab implements AutoCloseable {
       var node = headers.get(NODE);
       var caller = node == null ? Caller.ANONYMOUS : new Caller(node, NodeRole.NODE_ROLE_WORKER);
       return Contexts.interceptCall(
-          Context.current().withValue(Caller.KEY, caller), call, headers, next);
+          Context.current().withValues(Caller.KEY, caller, Principals.CURRENT, Principals.LEADER),
+          call,
+          headers,
+          next);
     }
   }
 

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.ImageRecordsGrpc;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.ReportsGrpc;
+import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.UpgradesGrpc;
 import java.util.Map;
@@ -36,6 +37,7 @@ enum AccessPolicy {
           Map.entry(HoldersGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(TokensGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(ControlGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(MembershipGrpc.SERVICE_NAME, MANAGERS));

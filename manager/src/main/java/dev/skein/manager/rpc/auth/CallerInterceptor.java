@@ -5,6 +5,8 @@ import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Tokens;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -16,6 +18,7 @@ import io.grpc.Status;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.function.Function;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -46,10 +49,16 @@ public final class CallerInterceptor implements ServerInterceptor {
   private final Roster roster;
   private final InstantSource clock;
   private final @Nullable CallAudit audit;
+  private final Function<String, @Nullable Principal> tokens;
   private final CallLimit calls = new CallLimit();
 
   private CallerInterceptor(
-      @Nullable Caller local, Roster roster, InstantSource clock, @Nullable CallAudit audit) {
+      @Nullable Caller local,
+      Roster roster,
+      InstantSource clock,
+      @Nullable CallAudit audit,
+      Function<String, @Nullable Principal> tokens) {
+    this.tokens = tokens;
     this.audit = audit;
     this.local = local;
     this.roster = roster;
@@ -58,12 +67,19 @@ public final class CallerInterceptor implements ServerInterceptor {
 
   /// For the server that other nodes reach over TLS.
   public static CallerInterceptor forRemoteCalls(Roster roster, InstantSource clock) {
-    return new CallerInterceptor(null, roster, clock, null);
+    return new CallerInterceptor(null, roster, clock, null, _ -> null);
   }
 
   /// A new interceptor like this one that writes the audit log.
   public CallerInterceptor recording(CallAudit audit) {
-    return new CallerInterceptor(local, roster, clock, audit);
+    return new CallerInterceptor(local, roster, clock, audit, tokens);
+  }
+
+  /// A new interceptor like this one that takes the rights of tokens from the store, whatever the
+  /// calling manager's replica says. Others refuse all tokens.
+  public CallerInterceptor resolving(ClusterStore store, InstantSource wall) {
+    return new CallerInterceptor(
+        local, roster, clock, audit, id -> Tokens.principal(store.state(), id, wall.instant()));
   }
 
   /// For the in-process server, where this node is the only caller.
@@ -72,7 +88,8 @@ public final class CallerInterceptor implements ServerInterceptor {
         new Caller(nodeId, NodeRole.NODE_ROLE_MANAGER, null),
         (ignored, certified) -> certified,
         () -> Instant.EPOCH,
-        null);
+        null,
+        _ -> null);
   }
 
   /// Headers that forward a call on behalf of `caller`. Servers accept them only from managers.
@@ -127,12 +144,18 @@ public final class CallerInterceptor implements ServerInterceptor {
                   + " may not call "
                   + method.getFullMethodName()));
     }
+    var principal = principal(caller, vouchedFor);
+    if (principal == null) {
+      // Not for the audit log: the calling manager has done nothing wrong.
+      call.close(
+          Status.UNAUTHENTICATED.withDescription("the token has expired or was revoked"),
+          new Metadata());
+      return new ServerCall.Listener<>() {};
+    }
     // A forwarded call is recorded by the first manager, which knows the caller's address.
     var handler =
         audit != null && certified.equals(connected) ? audit.watching(call, caller, next) : next;
-    var context =
-        Context.current()
-            .withValues(Caller.KEY, caller, Principals.CURRENT, principal(caller, vouchedFor));
+    var context = Context.current().withValues(Caller.KEY, caller, Principals.CURRENT, principal);
     // The forwarding manager has already counted callers without a certificate.
     if (caller.isManager() || (connected.isMember() && !caller.isMember())) {
       return Contexts.interceptCall(context, call, headers, handler);
@@ -162,10 +185,14 @@ public final class CallerInterceptor implements ServerInterceptor {
   }
 
   /// Only a manager may vouch for a user. One that names none asks for itself or runs an older
-  /// program, whose users are all admins.
-  private Principal principal(Caller caller, @Nullable Principal vouchedFor) {
+  /// program, whose users are all admins. Null for a token that is not valid.
+  private @Nullable Principal principal(Caller caller, @Nullable Principal vouchedFor) {
     if (caller.isManager() && vouchedFor != null) {
-      return vouchedFor.toBuilder().setForwardedBy(local == null ? caller.nodeId() : "").build();
+      var tokenId = vouchedFor.getTokenId();
+      var user = tokenId.isEmpty() ? vouchedFor : tokens.apply(tokenId);
+      return user == null
+          ? null
+          : user.toBuilder().setForwardedBy(local == null ? caller.nodeId() : "").build();
     }
     return Principal.newBuilder()
         .setUser("node=" + caller.nodeId())

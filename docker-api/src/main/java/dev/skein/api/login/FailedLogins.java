@@ -1,0 +1,62 @@
+package dev.skein.api.login;
+
+import dev.skein.api.http.ApiException;
+import dev.skein.model.NumericAddress;
+import java.net.Inet6Address;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.Map;
+
+/// Limits the failed logins of each address within a minute. Thread-safe.
+final class FailedLogins {
+  static final int FAILURES_MAX = 10;
+
+  /// Further addresses count as one.
+  static final int ADDRESSES_MAX = 4_096;
+
+  private static final Duration WINDOW = Duration.ofMinutes(1);
+  private static final int IPV6_NETWORK_BYTES = 8;
+
+  private final InstantSource clock;
+  private final Map<String, Integer> failures = new HashMap<>();
+  private Instant since = Instant.EPOCH;
+
+  FailedLogins(InstantSource clock) {
+    this.clock = clock;
+  }
+
+  /// @throws ApiException 429 if the address has used up its failures
+  synchronized void requireBelowLimit(String address) {
+    if (failures.getOrDefault(key(address), 0) >= FAILURES_MAX) {
+      var seconds = clock.instant().until(since.plus(WINDOW)).toSeconds() + 1;
+      throw new ApiException(
+          429,
+          "too many failed logins from this address: check the token, and try again in %d s"
+              .formatted(seconds),
+          Map.of("Retry-After", Long.toString(seconds)));
+    }
+  }
+
+  synchronized void add(String address) {
+    failures.merge(key(address), 1, Integer::sum);
+  }
+
+  /// One IPv6 client has a whole /64, and each client of the socket has another process id.
+  private String key(String address) {
+    var now = clock.instant();
+    if (failures.isEmpty() || since.until(now).abs().compareTo(WINDOW) >= 0) {
+      since = now;
+      failures.clear();
+    }
+    var key =
+        switch (NumericAddress.parse(address.split("%", 2)[0]).orElse(null)) {
+          case null -> "socket";
+          case Inet6Address ip -> HexFormat.of().formatHex(ip.getAddress(), 0, IPV6_NETWORK_BYTES);
+          default -> address;
+        };
+    return failures.size() < ADDRESSES_MAX || failures.containsKey(key) ? key : "others";
+  }
+}

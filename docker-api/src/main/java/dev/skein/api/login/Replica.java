@@ -1,0 +1,105 @@
+package dev.skein.api.login;
+
+import com.google.protobuf.Empty;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Failures;
+import dev.skein.proto.v1.TokensGrpc;
+import dev.skein.state.ClusterState;
+import io.grpc.Channel;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/// This manager's copy of the state, and the proof that it lacks no revocation. Thread-safe.
+final class Replica {
+  private static final long PATIENCE_SECONDS = 8;
+
+  private final LocalNode node;
+  private final Channel leader;
+  private final InstantSource clock;
+  private final AtomicLong rounds = new AtomicLong();
+  private volatile Instant provenAt = Instant.EPOCH;
+
+  /// Why the last round failed. Guarded by this.
+  private @Nullable String failure;
+
+  Replica(LocalNode node, Channel leader, InstantSource clock) {
+    this.node = node;
+    this.leader = leader;
+    this.clock = clock;
+  }
+
+  /// The state as it is; it may lag.
+  ClusterState state() {
+    var state = node.replica();
+    if (state == null) {
+      throw ApiException.unavailable(
+          "this node is no running manager of a swarm, and can't check tokens: ask a manager");
+    }
+    return state;
+  }
+
+  /// When the state was last known to be the latest.
+  Instant provenAt() {
+    return provenAt;
+  }
+
+  /// A state with all changes that were acknowledged before this call. Callers that wait at the
+  /// same time share one question, so the leader has at most one from each manager.
+  ///
+  /// @throws ApiException 503 without a leader
+  ClusterState latest() throws InterruptedException {
+    var begunBefore = rounds.get();
+    synchronized (this) {
+      if (rounds.get() == begunBefore) {
+        rounds.incrementAndGet();
+        failure = "it was interrupted";
+        // Other callers wait for it too, so this one's departure must not cancel it.
+        var own = Context.ROOT.attach();
+        try {
+          failure = catchUp();
+        } finally {
+          Context.ROOT.detach(own);
+        }
+      }
+      if (failure != null) {
+        throw ApiException.unavailable("this manager can't check tokens now: " + failure);
+      }
+    }
+    return state();
+  }
+
+  private @Nullable String catchUp() throws InterruptedException {
+    var askedAt = clock.instant();
+    var deadline = Deadline.after(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    long index;
+    try {
+      var stub = TokensGrpc.newBlockingV2Stub(leader).withDeadline(deadline);
+      index = stub.getIndex(Empty.getDefaultInstance()).getIndex();
+    } catch (StatusException e) {
+      // A cluster with an older leader has no tokens.
+      var isOlder = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
+      return isOlder ? null : Failures.message(e.getStatus());
+    }
+    var changed = new Semaphore(0);
+    try (var _ = state().index() < index ? node.watchReplica(changed::release) : null) {
+      while (state().index() < index) {
+        if (deadline.isExpired()) {
+          return "it lags behind the leader";
+        }
+        // An entry that changes no object wakes no watch.
+        var _ = changed.tryAcquire(10, TimeUnit.MILLISECONDS);
+      }
+    }
+    provenAt = askedAt;
+    return null;
+  }
+}

@@ -1,0 +1,46 @@
+package dev.skein.state;
+
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.UserRole;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// What a token grants in a state. Every manager's API and the leader decide by it.
+public final class Tokens {
+  private Tokens() {}
+
+  /// The rights of a token's holder; null if it has expired, or if it, its parent or its user is
+  /// gone.
+  public static @Nullable Principal principal(ClusterState state, String tokenId, Instant now) {
+    var token = state.objects(Kinds.TOKEN).get(tokenId);
+    if (token == null || isExpired(token, now) || isOrphan(state, token)) {
+      return null;
+    }
+    var principal = Principal.newBuilder().setUser(token.getUser()).setTokenId(tokenId);
+    var user = state.objects(Kinds.USER).get(token.getUserId());
+    if (user == null) {
+      return principal.setRole(UserRole.USER_ROLE_ADMIN).build();
+    }
+    return principal
+        .setRoleValue(user.getSpec().getRoleValue())
+        .addAllStacks(user.getSpec().getStacksList())
+        .addAllShares(user.getSpec().getSharesList())
+        .build();
+  }
+
+  public static boolean isExpired(Token token, Instant now) {
+    return token.hasExpiresAt() && !now.isBefore(Times.instant(token.getExpiresAt()));
+  }
+
+  /// Whether the token was made while its user or its parent was being removed.
+  public static boolean isOrphan(ClusterState state, Token token) {
+    return isGone(state, Kinds.USER, token.getUserId())
+        || isGone(state, Kinds.TOKEN, token.getParentId());
+  }
+
+  private static boolean isGone(ClusterState state, Kind<?> kind, String id) {
+    return !id.isEmpty() && state.objects(kind).get(id) == null;
+  }
+}

@@ -5,6 +5,8 @@ import static dev.skein.node.support.Findings.skipped;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.backend.NodeSupport;
+import dev.skein.proto.v1.AuditQuery;
+import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -33,6 +35,7 @@ public final class Doctor implements NodeSupport {
       "only a running manager sees them: run this command on one as well";
 
   private final LocalNode node;
+  private final Monitor monitor;
   private final String label;
   private final Supplier<@Nullable MemberParts> member;
   private final InstantSource clock;
@@ -50,6 +53,7 @@ public final class Doctor implements NodeSupport {
       InstantSource clock,
       LongSupplier nanoTime) {
     this.node = node;
+    this.monitor = monitor;
     this.member = member;
     this.clock = clock;
     label = BoundedReport.label(hostname);
@@ -61,9 +65,23 @@ public final class Doctor implements NodeSupport {
   public NodeReport report(ReportRequest request) {
     var parts = member.get();
     var report = NodeReport.newBuilder().setId(request.getId());
+    if (request.hasAudit()) {
+      // A manager is asked directly, and would ask the others in turn.
+      var isManager = parts != null && parts.manager() != null;
+      return isManager ? report.build() : report.setAudit(audit(request.getAudit())).build();
+    }
     return request.getFiles()
         ? report.addAllFiles(files.collect(parts == null ? null : parts.worker())).build()
         : report.addAllFindings(checks.examine(node.info(), parts)).build();
+  }
+
+  private AuditRecords audit(AuditQuery query) {
+    try {
+      return monitor.audit(query);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return AuditRecords.newBuilder().addWarnings("it is stopping").build();
+    }
   }
 
   /// Makes the report that the leader asked for in the session, and sends it. Blocks.

@@ -33,7 +33,7 @@ public final class AuditCommand {
     return Leaf.of(
             "[OPTIONS]",
             "Show who changed what, and what was refused. A manager shows the records of all"
-                + " managers, another node its own. Filters: action, node, outcome, target, user.")
+                + " nodes, a worker its own. Filters: action, node, outcome, target, user.")
         .flags(
             Filters.FILTER,
             Filters.FORMAT,
@@ -43,6 +43,7 @@ public final class AuditCommand {
                 .byDefault(Integer.toString(TAIL_DEFAULT)))
         .examples(
             "skein audit",
+            "skein audit --filter user=alice",
             "skein audit --filter target=web --since 24h",
             "skein audit --filter action=secret --filter user=auid=1000",
             "skein audit --filter outcome=refused --format json")
@@ -66,6 +67,7 @@ public final class AuditCommand {
     if (tail == null && Json.array(answer, "Records").size() == TAIL_DEFAULT) {
       context.err().println("Only the latest records are shown: use --tail or --until for others.");
     }
+    Json.texts(answer, "Notes").forEach(note -> context.printError("Incomplete: " + note));
     List<String> warnings = Json.texts(answer, "Warnings");
     warnings.forEach(warning -> context.printError("Incomplete: " + warning));
     return warnings.isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;

@@ -35,6 +35,11 @@ public record Credential(String id, String secret) {
     return parts.matches() ? new Credential(parts.group(1), parts.group(2)) : null;
   }
 
+  /// For a text in which somebody may have pasted a token in place of its id.
+  public static String withoutSecrets(String text) {
+    return TEXT.matcher(text).replaceAll("$1");
+  }
+
   public String text() {
     return PREFIX + id + "_" + secret;
   }

@@ -5,6 +5,8 @@ import dev.skein.api.http.Client;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.SpecChanges;
+import dev.skein.model.Credential;
+import dev.skein.model.LetterCase;
 import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -14,6 +16,7 @@ import dev.skein.proto.v1.CommitImageRequest;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
+import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -31,6 +34,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpgradeRequest;
+import dev.skein.proto.v1.UserSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
@@ -176,6 +180,19 @@ final class AuditEntry {
           record.addDetails("Data");
         }
       }
+      case UserSpec spec -> {
+        named(spec.getName());
+        var role = spec.getRole().name();
+        detail("Role", LetterCase.lower(role.substring(role.lastIndexOf('_') + 1)));
+        detail("Stacks", String.join(",", spec.getStacksList()));
+        for (var share : spec.getSharesList()) {
+          var kind = share.getKind().name();
+          detail(
+              "Share",
+              LetterCase.lower(kind.substring(kind.lastIndexOf('_') + 1)) + ":" + share.getName());
+        }
+      }
+      case CreateTokenRequest token -> target(token.getUser());
       case NetworkSpec spec -> named(spec.getName());
       case CreateVolumeRequest volume -> named(volume.getName());
       case ContainerConfig config -> detail("Image", config.getImage());
@@ -237,7 +254,7 @@ final class AuditEntry {
 
   private void target(@Nullable String name) {
     if (name != null && !name.isEmpty()) {
-      record.setTarget(name);
+      record.setTarget(Credential.withoutSecrets(name));
     }
   }
 

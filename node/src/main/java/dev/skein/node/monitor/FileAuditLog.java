@@ -64,7 +64,8 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   @Override
   public void record(AuditRecord.Builder record) {
     outcomes.add(Metrics.label(record.getOutcome()));
-    append(changes, record);
+    // A viewer can cause denials, and must not displace changes with them.
+    append(record.getReason().equals("denied") ? refusals : changes, record);
   }
 
   @Override

@@ -41,7 +41,7 @@ public record AuditRoutes(Monitor monitor) {
         case "node" -> query.addAllNodes(values);
         case "outcome" -> values.forEach(value -> query.addOutcomes(outcome(value)));
         case "target" -> query.addAllTargets(values);
-        case "user" -> query.addAllUsers(values);
+        case "user" -> values.forEach(user -> query.addUsers(user).addUsers("user=" + user));
         default ->
             throw ApiException.badRequest(
                 "invalid filter '%s': use one of action, node, outcome, target, user"

@@ -84,8 +84,8 @@ public final class Authenticator {
         && Tokens.principal(state, credential.id(), clock.instant()) != null;
   }
 
-  /// Checks what a client has shown. Blocks. The limit of failures never refuses a secret that this
-  /// manager knows, so a stranger at the same address locks nobody out.
+  /// Checks what a client has shown. Blocks. The limit of failures never refuses a valid secret,
+  /// so a stranger at the same address locks nobody out.
   ///
   /// @param address the client's
   /// @throws ApiException 401, 429 after too many failures, or 503 if this manager can't tell
@@ -97,9 +97,6 @@ public final class Authenticator {
   Principal authenticate(String text, List<TokenKind> kinds, String address)
       throws InterruptedException {
     var credential = Credential.parse(text);
-    if (credential == null || opened(replica.state(), credential) == null) {
-      failures.requireBelowLimit(address);
-    }
     var anonymous = Principals.NOBODY;
     if (credential == null) {
       throw refusal(

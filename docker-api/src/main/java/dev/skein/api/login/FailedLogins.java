@@ -28,9 +28,11 @@ final class FailedLogins {
     this.clock = clock;
   }
 
-  /// @throws ApiException 429 if the address has used up its failures
-  synchronized void requireBelowLimit(String address) {
-    if (failures.getOrDefault(key(address), 0) >= FAILURES_MAX) {
+  /// Counts a failure.
+  ///
+  /// @throws ApiException 429 if the address had used up its failures
+  synchronized void add(String address) {
+    if (failures.merge(key(address), 1, Integer::sum) > FAILURES_MAX) {
       var seconds = clock.instant().until(since.plus(WINDOW)).toSeconds() + 1;
       throw new ApiException(
           429,
@@ -38,10 +40,6 @@ final class FailedLogins {
               .formatted(seconds),
           Map.of("Retry-After", Long.toString(seconds)));
     }
-  }
-
-  synchronized void add(String address) {
-    failures.merge(key(address), 1, Integer::sum);
   }
 
   /// One IPv6 client has a whole /64, and each client of the socket has another process id.

@@ -78,6 +78,7 @@ public final class Answers {
       case "node" -> Json.text(object, "Description.Hostname");
       case "task" -> Json.text(object, "ServiceName") + "/" + Json.text(object, "ID");
       case "image" -> Json.text(object, "Id");
+      case "token" -> Json.text(object, "ID");
       case "network", "stack", "volume" -> Json.text(object, "Name");
       default -> Json.text(object, "Spec.Name");
     };

@@ -11,6 +11,7 @@ import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ratis.StoredState;
 import dev.skein.state.seal.KeyFile;
@@ -73,7 +74,7 @@ final class AccessStoryTest {
   private static final Set<Who> MEMBERS = Set.of(Who.MANAGER, Who.WORKER, Who.DEMOTED);
   private static final Set<Who> MANAGERS = Set.of(Who.MANAGER);
 
-  /// All RPCs but those of `Control`, which are all for managers. The test fails if one is missing.
+  /// All RPCs but those of `Control` and `Views`, which are all for managers. None may be missing.
   private static final Map<String, Set<Who>> MAY_CALL =
       Map.ofEntries(
           Map.entry("skein.v1.CertificateAuthority/GetRootCertificate", ALL_IN_DATE),
@@ -133,6 +134,9 @@ final class AccessStoryTest {
     var methods = methods();
     var mayCall = new TreeMap<>(MAY_CALL);
     for (var method : ControlGrpc.getServiceDescriptor().getMethods()) {
+      mayCall.put(method.getFullMethodName(), MANAGERS);
+    }
+    for (var method : ViewsGrpc.getServiceDescriptor().getMethods()) {
       mayCall.put(method.getFullMethodName(), MANAGERS);
     }
     assertThat(methods.keySet()).isEqualTo(mayCall.keySet());

@@ -60,7 +60,8 @@ public final class ServiceExplanation {
   }
 
   /// As [#of], without each node's refusals, which take a pass over the whole cluster.
-  static ExplainServiceResponse withoutRefusals(ClusterState state, Service service, Instant now) {
+  public static ExplainServiceResponse withoutRefusals(
+      ClusterState state, Service service, Instant now) {
     var explanation = new ServiceExplanation(state, service, now);
     explanation.withRefusals = false;
     return explanation.answer();

@@ -1,0 +1,163 @@
+package dev.skein.manager.view;
+
+import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
+import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
+import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
+import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
+
+import dev.skein.manager.fact.DisruptionBudget;
+import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.allocate.AddressPlanner;
+import dev.skein.manager.plan.allocate.AllocatePlanner;
+import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.plan.restart.EvictPlanner;
+import dev.skein.manager.plan.schedule.SchedulePlanner;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.model.Defaults;
+import dev.skein.model.GoDuration;
+import dev.skein.model.Mode;
+import dev.skein.model.TaskStates;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DrainPreview;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Commit;
+import dev.skein.state.IdSource;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Random;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+
+/// Drains a node in a copy of the state, with the real planners, to say where its tasks would go.
+record DrainRehearsal(Survey survey, Node node) {
+  private static final int STEPS_MAX = 200;
+  private static final int NAMES_MAX = 10;
+
+  /// Services that share a volume are placed one after the other.
+  private static final int ROUNDS_MAX = 50;
+
+  DrainPreview preview() {
+    var tasks =
+        survey.state.tasksOfNode(node.getId()).stream()
+            .filter(task -> TaskStates.isLive(task) && !survey.isLost(task))
+            .toList();
+    var after = tasks.isEmpty() ? survey.state : drained();
+    var waits = new WaitReasons(after);
+    var steps = new ArrayList<DrainPreview.Step>();
+    var held = new TreeSet<String>(Words::compare);
+    var budgets = new HashMap<String, Long>();
+    for (var task : tasks) {
+      var service = survey.state.service(task.getServiceId());
+      if (service == null || service.getPendingDelete()) {
+        continue;
+      }
+      var filling = Lineage.of(after, Slot.of(task)).filling();
+      steps.add(step(service, task, filling.isEmpty() ? task : waits.explained(filling.getLast())));
+      if (stopsFirst(service)
+          && budgets.computeIfAbsent(
+                  service.getId(), _ -> DisruptionBudget.of(survey.state, service).left())
+              == 0) {
+        held.add(service.getSpec().getName());
+      }
+    }
+    steps.sort(
+        Comparator.comparingInt((DrainPreview.Step step) -> Conditions.rank(step.getCondition()))
+            .thenComparing(DrainPreview.Step::getTask, Words::compare));
+    var preview = DrainPreview.newBuilder().setTotal(steps.size());
+    steps.stream().limit(STEPS_MAX).forEach(preview::addSteps);
+    if (survey.state.nodes().values().stream().noneMatch(this::isAlternative)) {
+      preview.addWarnings("No other node takes tasks.");
+    }
+    if (!held.isEmpty()) {
+      preview.addWarnings(
+          "The tasks of %s stay until the drain's deadline of %s, unless --max-unavailable allows them to stop earlier."
+              .formatted(
+                  Words.some(held, NAMES_MAX),
+                  GoDuration.format(
+                      TimeUnit.NANOSECONDS.convert(Defaults.drainDeadline(node.getSpec())))));
+    }
+    return preview.build();
+  }
+
+  private boolean isAlternative(Node other) {
+    return !other.getId().equals(node.getId())
+        && other.getStatus().getState() == NodeState.NODE_STATE_READY
+        && other.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
+  }
+
+  /// The state at the end of a drain whose deadline has passed, before any new task has started.
+  private ClusterState drained() {
+    var drained = node.toBuilder().setDrainStartedAt(Times.timestamp(survey.now));
+    drained
+        .getSpecBuilder()
+        .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN)
+        .setDrainDeadline(Times.proto(Duration.ZERO));
+    var drain = ChangeSets.of(survey.now, ChangeSets.update(drained.build()));
+    // The same ids each time, so that the same state gives the same answer.
+    var tasks = new TaskFactory(new IdSource(new Random(0)));
+    var core =
+        new ControlCore(
+            List.of(
+                new EvictPlanner(tasks),
+                new AllocatePlanner(),
+                new AddressPlanner(),
+                new SchedulePlanner()),
+            survey.state.apply(survey.state.index() + 1, List.of(drain)).state());
+    for (var round = 0; round < ROUNDS_MAX && core.hasWork(survey.now); round++) {
+      var before = core.state();
+      var applied = before.apply(before.index() + 1, core.plan(survey.now));
+      if (!applied.changes().isEmpty()) {
+        core.observe(new Commit(before.index() + 1, before, applied.state(), applied.changes()));
+      }
+    }
+    return core.state();
+  }
+
+  private DrainPreview.Step step(Service service, Task task, Task successor) {
+    var step = DrainPreview.Step.newBuilder().setTask(new TaskViews(survey).name(service, task));
+    if (task.getSlot() == 0) {
+      return step.setCondition(CONDITION_IDLE)
+          .setRemark("stops: a global service has no other place for it")
+          .build();
+    }
+    if (Lineage.wasNeverAssigned(successor) || successor.getNodeId().equals(node.getId())) {
+      return step.setCondition(CONDITION_FAILING)
+          .setRemark(Words.shortened(successor.getStatus().getErr()))
+          .build();
+    }
+    var remarks = new ArrayList<String>();
+    var volumes = VolumeHomes.volumesOf(service.getSpec().getTaskTemplate());
+    if (!volumes.isEmpty()) {
+      remarks.add("leaves its data behind in " + Words.some(volumes, NAMES_MAX));
+    }
+    if (Jobs.isJob(service)) {
+      remarks.add("begins its work again");
+    } else if (stopsFirst(service) && survey.standing(service).running() == 1) {
+      remarks.add("the service is unavailable until it has started there");
+    }
+    return step.setTo(survey.nodeName(successor.getNodeId()))
+        .setCondition(remarks.isEmpty() ? CONDITION_HEALTHY : CONDITION_DEGRADED)
+        .setRemark(Words.shortened(String.join("; ", remarks)))
+        .build();
+  }
+
+  private static boolean stopsFirst(Service service) {
+    return Mode.of(service.getSpec()) == Mode.REPLICATED
+        && Defaults.updateOrder(service.getSpec().getUpdateConfig())
+            != UpdateOrder.UPDATE_ORDER_START_FIRST;
+  }
+}

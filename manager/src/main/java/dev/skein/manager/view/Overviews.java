@@ -1,0 +1,222 @@
+package dev.skein.manager.view;
+
+import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
+import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
+
+import com.google.protobuf.Timestamp;
+import dev.skein.manager.fact.CertificateStatus;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.fact.Updates;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.explain.RouteProblems;
+import dev.skein.manager.rpc.Answer;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.NodeRow;
+import dev.skein.proto.v1.Overview;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Rollout;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.UpgradeState;
+import io.grpc.StatusException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/// The first screen: is all well? It counts everything, and explains only what it shows.
+final class Overviews {
+  private static final int PROBLEMS_MAX = 20;
+  private static final int ROLLOUTS_MAX = 10;
+  private static final int NODES_MAX = 200;
+
+  /// A lost node or manager comes before the many services that suffer from it.
+  private static final Comparator<Found> WORST_FIRST =
+      Comparator.comparing((Found found) -> !found.isCause)
+          .thenComparingInt(found -> Conditions.rank(found.condition))
+          .thenComparing(Found::kind)
+          .thenComparing(Found::name, Words::compare);
+
+  private final Survey survey;
+  private final Overview.Builder overview = Overview.newBuilder();
+  private final List<Found> problems = new ArrayList<>();
+  private final List<Begun> rollouts = new ArrayList<>();
+  private final Set<String> deploying = new HashSet<>();
+
+  private record Found(
+      boolean isCause, String kind, String name, Condition condition, Supplier<String> text) {}
+
+  private record Begun(Timestamp at, Answer.Work<Rollout> rollout) {}
+
+  private Overviews(Survey survey) {
+    this.survey = survey;
+  }
+
+  static Overview of(Survey survey, Timeline timeline)
+      throws StatusException, InterruptedException {
+    return new Overviews(survey).answer().addAllEvents(timeline.all()).build();
+  }
+
+  static Problem problem(String kind, String name, Condition condition, String text) {
+    return Problem.newBuilder()
+        .setKind(kind)
+        .setName(name)
+        .setCondition(condition)
+        .setText(Words.shortened(text))
+        .build();
+  }
+
+  private Overview.Builder answer() throws StatusException, InterruptedException {
+    cluster(Lookup.cluster(survey.state));
+    nodes();
+    stacks();
+    services();
+    problems.stream()
+        .sorted(WORST_FIRST)
+        .limit(PROBLEMS_MAX)
+        .forEach(
+            each ->
+                overview.addProblems(
+                    problem(each.kind, each.name, each.condition, each.text.get())));
+    rollouts.sort((a, b) -> Times.compare(b.at, a.at));
+    for (var begun : rollouts.subList(0, Math.min(rollouts.size(), ROLLOUTS_MAX))) {
+      overview.addRollouts(begun.rollout.call());
+    }
+    return overview.setProblemCount(problems.size()).setRolloutCount(rollouts.size());
+  }
+
+  private void found(String kind, String name, Condition condition, Supplier<String> text) {
+    problems.add(new Found(false, kind, name, condition, text));
+  }
+
+  private void cluster(Cluster cluster) {
+    overview.setClusterName(cluster.getSpec().getName());
+    if (!survey.sight.isAdmin()) {
+      return;
+    }
+    var error = cluster.getBackupStatus().getError();
+    if (cluster.getSpec().hasBackup() && !error.isEmpty()) {
+      found(
+          "cluster",
+          "backup",
+          CONDITION_DEGRADED,
+          () -> "The last scheduled backup failed: " + error + ".");
+    }
+    var upgrade = cluster.getUpgrade();
+    if (upgrade.getState() == UpgradeState.UPGRADE_STATE_STOPPED) {
+      found(
+          "cluster",
+          "upgrade",
+          CONDITION_DEGRADED,
+          () -> "The upgrade is not complete: " + upgrade.getMessage() + ".");
+    }
+  }
+
+  private void nodes() {
+    var views = new NodeViews(survey);
+    var conditions = new Conditions();
+    var rows = new ArrayList<NodeRow>();
+    var managers = 0;
+    var reachable = 0;
+    for (var node : survey.state.nodes().values()) {
+      var row = views.row(node);
+      rows.add(row);
+      conditions.add(row.getCondition());
+      var isLost = Lineage.isDown(node) || row.getState().equals("unreachable");
+      for (var each :
+          Conditions.isBad(row.getCondition()) ? views.problems(node) : List.<Problem>of()) {
+        problems.add(new Found(isLost, "node", each.getName(), each.getCondition(), each::getText));
+      }
+      if (node.hasManagerStatus()) {
+        managers++;
+        reachable += survey.isUnreachable(node) ? 0 : 1;
+        if (survey.leads(node)) {
+          overview.setLeader(row.getName());
+        }
+      }
+    }
+    quorum(managers, reachable);
+    Comparator<NodeRow> order =
+        Comparator.comparing((NodeRow row) -> row.getRole().equals("worker"))
+            .thenComparing(NodeRow::getName, Words::compare);
+    if (rows.size() > NODES_MAX) {
+      rows.sort(
+          Comparator.comparingInt((NodeRow row) -> Conditions.rank(row.getCondition()))
+              .thenComparing(order));
+    }
+    overview
+        .setNodeTally(conditions.tally())
+        .addAllNodes(rows.stream().limit(NODES_MAX).sorted(order).toList());
+  }
+
+  private void quorum(int managers, int reachable) {
+    var quorum = managers / 2 + 1;
+    overview.setManagers(managers).setManagersReachable(reachable).setQuorum(quorum);
+    if (reachable < managers && reachable <= quorum) {
+      Supplier<String> text =
+          () ->
+              "%d of %d managers answer, so the next failure loses the quorum. Bring back the others before you restart one."
+                  .formatted(reachable, managers);
+      problems.add(new Found(true, "cluster", "quorum", CONDITION_DEGRADED, text));
+    }
+  }
+
+  private void stacks() {
+    var views = new StackSummaries(survey);
+    for (var stack : views.recorded().toList()) {
+      var name = stack.getSpec().getName();
+      var latest = Stacks.latest(stack);
+      if (Stacks.isDeploying(stack)) {
+        deploying.add(name);
+        rollouts.add(new Begun(latest.getCreatedAt(), () -> views.rollout(stack)));
+      } else if (latest.getState() == DeploymentState.DEPLOYMENT_STATE_FAILED) {
+        found(
+            "stack",
+            name,
+            CONDITION_FAILING,
+            () ->
+                "Revision %d failed: %s."
+                    .formatted(latest.getNumber(), survey.sentence(stack, latest.getMessage())));
+      }
+    }
+  }
+
+  private void services() {
+    var views = new ServiceViews(survey);
+    var conditions = new Conditions();
+    var routes = new ArrayList<Route>();
+    for (var service : survey.services().toList()) {
+      var standing = survey.standing(service);
+      conditions.add(standing.condition);
+      overview.setRunningTasks(overview.getRunningTasks() + standing.running());
+      overview.setWantedTasks(overview.getWantedTasks() + standing.wanted);
+      if (Conditions.isBad(standing.condition)) {
+        found(
+            "service",
+            service.getSpec().getName(),
+            standing.condition,
+            () -> views.reason(standing));
+      }
+      if ((Updates.isRolling(service) || Standing.isPaused(service))
+          && !deploying.contains(Survey.stack(service))) {
+        rollouts.add(
+            new Begun(service.getUpdateStatus().getStartedAt(), () -> views.rollout(standing)));
+      }
+      routes.addAll(service.getSpec().getRoutesList());
+    }
+    overview.setServiceTally(conditions.tally());
+    for (var problem : RouteProblems.of(survey.state, routes, survey.now)) {
+      var hasFailed = problem.health() == CertificateStatus.Health.FAILED;
+      found(
+          "route",
+          "routes",
+          hasFailed ? CONDITION_FAILING : CONDITION_DEGRADED,
+          () -> problem.text() + ".");
+    }
+  }
+}

@@ -1,0 +1,142 @@
+package dev.skein.manager.view;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.sight.Sight;
+import dev.skein.proto.v1.Load;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStats;
+import dev.skein.proto.v1.ViewQuery;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import dev.skein.state.ratis.PeerStatus;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// All that one answer is made of, as one caller may see it. It works out each part at most once,
+/// when that is first needed. Owned by one thread.
+final class Survey {
+  final Sight sight;
+  final ClusterState state;
+  final Instant now;
+
+  private final Map<String, NodeStats> stats;
+  private final List<PeerStatus> peers;
+  private final Set<String> liveNodes = new HashSet<>();
+  private final Map<String, Standing> standings = new HashMap<>();
+  private final Map<String, Map<String, TaskStats>> tasksByNode = new HashMap<>();
+
+  /// @param stats the nodes' fresh reports, by node id
+  Survey(Sight sight, Map<String, NodeStats> stats, List<PeerStatus> peers, Instant now) {
+    this.sight = sight;
+    this.state = sight.state();
+    this.stats = stats;
+    this.peers = peers;
+    this.now = now;
+    for (var node : state.nodes().values()) {
+      if (!Lineage.isDown(node)) {
+        liveNodes.add(node.getId());
+      }
+    }
+  }
+
+  /// Without those that are being removed.
+  Stream<Service> services() {
+    return state.services().values().stream()
+        .filter(service -> !service.getPendingDelete() && (sight.seesAll() || sight.sees(service)));
+  }
+
+  /// Those of the query's stack, if it names one.
+  Stream<Service> services(ViewQuery query) {
+    return services()
+        .filter(each -> query.getStack().isEmpty() || stack(each).equals(query.getStack()));
+  }
+
+  static String stack(Service service) {
+    return Stacks.owner(Kinds.SERVICE, service);
+  }
+
+  Standing standing(Service service) {
+    return standings.computeIfAbsent(service.getId(), _ -> new Standing(this, service));
+  }
+
+  /// As [Lineage#isLost], without a search in the state for each task.
+  boolean isLost(Task task) {
+    return !task.getNodeId().isEmpty() && !liveNodes.contains(task.getNodeId());
+  }
+
+  /// Empty for no node.
+  String nodeName(String id) {
+    var node = state.node(id);
+    return node == null ? id : NodeNames.of(node);
+  }
+
+  boolean leads(Node node) {
+    return peers(node).anyMatch(PeerStatus::leader);
+  }
+
+  boolean isUnreachable(Node node) {
+    return peers(node).anyMatch(peer -> Boolean.FALSE.equals(peer.reachable()));
+  }
+
+  private Stream<PeerStatus> peers(Node node) {
+    var raftId = node.getManagerStatus().getRaftId();
+    return peers.stream().filter(peer -> peer.member().id().equals(raftId));
+  }
+
+  /// One of Skein's sentences about a service, a task or a stack, as an answer has it.
+  String sentence(Message about, String text) {
+    return Words.timeless(sight.sentence(about, text));
+  }
+
+  // ---- Loads, which are null without a fresh report
+
+  @Nullable Load load(Node node) {
+    var report = Lineage.isDown(node) ? null : stats.get(node.getId());
+    return report == null
+        ? null
+        : load(report.getNode().getNanoCpus(), report.getNode().getMemoryBytes());
+  }
+
+  @Nullable Load load(Collection<Task> tasks) {
+    var cpus = 0L;
+    var memory = 0L;
+    var isKnown = false;
+    for (var task : tasks) {
+      var usage =
+          task.getStatus().getState() != TaskState.TASK_STATE_RUNNING || isLost(task)
+              ? null
+              : tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId());
+      if (usage != null) {
+        cpus += usage.getNanoCpus();
+        memory += usage.getMemoryBytes();
+        isKnown = true;
+      }
+    }
+    return isKnown ? load(cpus, memory) : null;
+  }
+
+  private Map<String, TaskStats> reportedBy(String nodeId) {
+    var tasks = new HashMap<String, TaskStats>();
+    var report = stats.getOrDefault(nodeId, NodeStats.getDefaultInstance());
+    report.getTasksList().forEach(task -> tasks.put(task.getTaskId(), task));
+    return tasks;
+  }
+
+  static Load load(long nanoCpus, long memoryBytes) {
+    return Load.newBuilder().setNanoCpus(nanoCpus).setMemoryBytes(memoryBytes).build();
+  }
+}

@@ -1,0 +1,149 @@
+package dev.skein.manager.view;
+
+import dev.skein.manager.query.EventLog;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.query.stats.ClusterStats;
+import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
+import dev.skein.model.Principals;
+import dev.skein.model.Times;
+import dev.skein.proto.v1.DrainPreview;
+import dev.skein.proto.v1.NodeRows;
+import dev.skein.proto.v1.NodeView;
+import dev.skein.proto.v1.Overview;
+import dev.skein.proto.v1.ResourceRows;
+import dev.skein.proto.v1.RevisionView;
+import dev.skein.proto.v1.ServiceRows;
+import dev.skein.proto.v1.ServiceView;
+import dev.skein.proto.v1.StackRows;
+import dev.skein.proto.v1.StackView;
+import dev.skein.proto.v1.TaskRows;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.ViewQuery;
+import dev.skein.proto.v1.ViewsGrpc;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.ratis.PeerStatus;
+import io.grpc.StatusException;
+import io.grpc.stub.StreamObserver;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.function.Supplier;
+
+/// Serves the views. Only the leader can. Each call blocks its own virtual thread.
+public final class ViewsService extends ViewsGrpc.ViewsImplBase {
+  private final ClusterStore store;
+  private final Supplier<List<PeerStatus>> peers;
+  private final EventLog events;
+  private final ClusterStats stats;
+  private final InstantSource clock;
+
+  // Elections are no commits, so the event log does not have them.
+  private final ArrayDeque<Timeline.Election> elections = new ArrayDeque<>();
+  private String lastLeader = "";
+
+  public ViewsService(
+      ClusterStore store,
+      Supplier<List<PeerStatus>> peers,
+      EventLog events,
+      ClusterStats stats,
+      InstantSource clock) {
+    this.store = store;
+    this.peers = peers;
+    this.events = events;
+    this.stats = stats;
+    this.clock = clock;
+  }
+
+  /// Notes who leads. A manager that starts finds a leader, and can't tell when that was elected.
+  public synchronized void leaderIs(String raftId) {
+    if (!lastLeader.isEmpty() && !lastLeader.equals(raftId)) {
+      if (elections.size() == Timeline.ROWS_MAX) {
+        elections.removeFirst();
+      }
+      elections.add(new Timeline.Election(raftId, Times.timestamp(clock.instant())));
+    }
+    lastLeader = raftId;
+  }
+
+  @Override
+  public void getOverview(ViewQuery query, StreamObserver<Overview> observer) {
+    answer(observer, survey -> Overviews.of(survey, timeline(survey)));
+  }
+
+  @Override
+  public void listStacks(ViewQuery query, StreamObserver<StackRows> observer) {
+    answer(observer, survey -> new StackSummaries(survey).list(query));
+  }
+
+  @Override
+  public void getStack(ViewQuery query, StreamObserver<StackView> observer) {
+    answer(observer, survey -> new StackSummaries(survey).get(query, timeline(survey)));
+  }
+
+  @Override
+  public void getRevision(ViewQuery query, StreamObserver<RevisionView> observer) {
+    answer(observer, survey -> new StackSummaries(survey).revision(query));
+  }
+
+  @Override
+  public void listServices(ViewQuery query, StreamObserver<ServiceRows> observer) {
+    answer(observer, survey -> new ServiceViews(survey).list(query));
+  }
+
+  @Override
+  public void getService(ViewQuery query, StreamObserver<ServiceView> observer) {
+    answer(observer, survey -> new ServiceViews(survey).get(query, timeline(survey)));
+  }
+
+  @Override
+  public void listTasks(ViewQuery query, StreamObserver<TaskRows> observer) {
+    answer(observer, survey -> new TaskViews(survey).list(query));
+  }
+
+  @Override
+  public void listNodes(ViewQuery query, StreamObserver<NodeRows> observer) {
+    answer(observer, survey -> new NodeViews(survey).list(query));
+  }
+
+  @Override
+  public void getNode(ViewQuery query, StreamObserver<NodeView> observer) {
+    answer(observer, survey -> new NodeViews(survey).get(query, timeline(survey)));
+  }
+
+  @Override
+  public void previewDrain(ViewQuery query, StreamObserver<DrainPreview> observer) {
+    answer(
+        observer,
+        survey -> {
+          if (!survey.sight.isAdmin()) {
+            throw Rejection.denied(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN);
+          }
+          return new DrainRehearsal(survey, Lookup.node(survey.state, query.getRef())).preview();
+        });
+  }
+
+  @Override
+  public void listResources(ViewQuery query, StreamObserver<ResourceRows> observer) {
+    answer(observer, survey -> new ResourceViews(survey).list(query));
+  }
+
+  @FunctionalInterface
+  private interface Work<T> {
+    T with(Survey survey) throws StatusException, InterruptedException;
+  }
+
+  private <T> void answer(StreamObserver<T> observer, Work<T> work) {
+    Answer.to(
+        observer,
+        () -> {
+          var sight = Sight.current(Answer.await(store.read()));
+          return work.with(new Survey(sight, stats.fresh(), peers.get(), clock.instant()));
+        });
+  }
+
+  private synchronized Timeline timeline(Survey survey) {
+    return new Timeline(survey, events.kept(), List.copyOf(elections));
+  }
+}

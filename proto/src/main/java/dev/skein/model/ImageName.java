@@ -1,5 +1,6 @@
 package dev.skein.model;
 
+import java.net.InetAddress;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -72,9 +73,28 @@ public record ImageName(String host, String repository, String tag, String diges
         || first.chars().anyMatch(c -> c == '.' || c == ':' || Character.isUpperCase(c));
   }
 
+  /// Whether a registry's host is, as it is written, on the loopback or the link of whoever asks.
+  public static boolean isOnNode(String host) {
+    var name = LetterCase.lower(host.replaceFirst(":[0-9]+$", ""));
+    try {
+      var address = InetAddress.ofLiteral(name);
+      return address.isLoopbackAddress()
+          || address.isAnyLocalAddress()
+          || address.isLinkLocalAddress();
+    } catch (IllegalArgumentException noAddress) {
+      return LOOPBACK.matcher(name).matches() || name.endsWith(".localhost");
+    }
+  }
+
   /// The repository with its registry: `docker.io/library/nginx`.
   public String fullRepository() {
     return host + "/" + repository;
+  }
+
+  /// A deployer's build inputs as they are stored. They count only for this repository, or a
+  /// deployer could pass its image off as the build of any project.
+  public String confining(String buildInputs) {
+    return repository + "@" + buildInputs;
   }
 
   /// What to ask the registry for.

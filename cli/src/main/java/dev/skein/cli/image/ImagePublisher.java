@@ -129,8 +129,10 @@ public final class ImagePublisher {
 
   /// An image from these inputs that a node can deliver: the one with the first tag, or the newest.
   private @Nullable StoredImage madeFrom(String inputs, List<String> tags) throws IOException {
+    var claims = List.of(inputs, ImageName.parse(tags.getFirst()).confining(inputs));
     return uploads.stored().stream()
-        .filter(image -> !inputs.isEmpty() && image.getBuildInputsList().contains(inputs))
+        .filter(
+            image -> !inputs.isEmpty() && !Collections.disjoint(image.getBuildInputsList(), claims))
         .filter(image -> image.getHoldersCount() > 0)
         .max(
             Comparator.comparing(

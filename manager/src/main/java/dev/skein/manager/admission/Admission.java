@@ -6,6 +6,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.cluster.FeaturePlanner;
 import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
@@ -32,7 +33,11 @@ import java.util.stream.Stream;
 /// Validates each mutation against a state, and returns the changes to propose. Thread-safe.
 public final class Admission {
   private static final List<KindRules<?>> KINDS =
-      List.of(new NetworkAdmission(), ConfigAdmission.CONFIGS, ConfigAdmission.SECRETS);
+      List.of(
+          new NetworkAdmission(),
+          ConfigAdmission.CONFIGS,
+          ConfigAdmission.SECRETS,
+          new UserAdmission());
 
   private final NodeAdmission nodes;
   private final ClusterAdmission cluster;
@@ -107,7 +112,9 @@ public final class Admission {
     if (!Principals.has(principal, needed)) {
       throw Rejection.denied(principal, needed);
     }
-    return admit(state, mutation);
+    return DeployerRights.limits(principal)
+        ? new DeployerAdmission(principal, state).admit(this, mutation)
+        : admit(state, mutation);
   }
 
   /// Validates a mutation against a state, whoever asks.

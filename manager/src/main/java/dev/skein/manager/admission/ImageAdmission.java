@@ -53,6 +53,7 @@ public final class ImageAdmission {
         throw Rejection.exhausted("an image can have %d tags: remove some first", TAGS_MAX);
       }
       image.clearTags().addAllTags(tags);
+      addRepositories(image);
       addBuildInputs(image);
       if (asked.getBlobsCount() > 0) {
         setHolder(image, nodeId, "", now);
@@ -82,7 +83,18 @@ public final class ImageAdmission {
                 + " --cluster\"",
             Kinds.IMAGE.limit());
       }
-      return asked.toBuilder().clearTags().clearBuildInputs().clearHolders().clearUnusedSince();
+      return asked.toBuilder()
+          .clearTags()
+          .clearRepositories()
+          .clearBuildInputs()
+          .clearHolders()
+          .clearUnusedSince();
+    }
+
+    private static void addRepositories(Image.Builder image) {
+      var all = new LinkedHashSet<>(image.getRepositoriesList());
+      image.getTagsList().forEach(tag -> all.add(ImageName.parse(tag).fullRepository()));
+      image.clearRepositories().addAllRepositories(all.stream().limit(TAGS_MAX).toList());
     }
 
     private void addBuildInputs(Image.Builder image) throws Rejection {

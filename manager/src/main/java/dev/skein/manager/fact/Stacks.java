@@ -14,6 +14,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -24,7 +25,7 @@ import java.util.stream.Stream;
 /// What belongs to a stack, and where its deployment stands. As in Docker, a label says which stack
 /// an object belongs to.
 public final class Stacks {
-  public static final String LABEL = "com.docker.stack.namespace";
+  public static final String LABEL = Tenant.LABEL;
 
   /// The kinds of objects that a stack consists of.
   public static final List<Kind<?>> KINDS =

@@ -1,9 +1,9 @@
 package dev.skein.manager.query;
 
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ClusterState;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -17,8 +17,8 @@ public final class ExecTarget {
   /// @param ref `SERVICE` for its first running task, `SERVICE.SLOT`, `SERVICE.NODE`, or a task's
   ///     id
   /// @throws Rejection if there is no such task, or it does not run
-  public static Task find(ClusterState state, String ref) throws Rejection {
-    return candidates(state, ref).stream()
+  public static Task find(Sight sight, String ref) throws Rejection {
+    return candidates(sight, ref).stream()
         .filter(
             task ->
                 task.getStatus().hasContainerStatus()
@@ -33,18 +33,19 @@ public final class ExecTarget {
                     "%s has no running task: see \"skein service ps SERVICE\"", ref));
   }
 
-  private static Collection<Task> candidates(ClusterState state, String ref) throws Rejection {
+  private static Collection<Task> candidates(Sight sight, String ref) throws Rejection {
+    var state = sight.state();
     var named = state.serviceByName(ref);
-    if (named != null) {
+    if (named != null && sight.sees(named)) {
       return state.tasksOfService(named.getId());
     }
     var dot = ref.indexOf('.');
     if (dot < 0) {
-      return state.tasks().valuesWithPrefix(ref).iterator().hasNext()
-          ? List.of(Lookup.task(state, ref))
-          : state.tasksOfService(Lookup.service(state, ref).getId());
+      return state.tasks().valuesWithPrefix(ref).stream().anyMatch(sight::sees)
+          ? List.of(Lookup.task(sight, ref))
+          : state.tasksOfService(Lookup.service(sight, ref).getId());
     }
-    var service = Lookup.service(state, ref.substring(0, dot)).getId();
+    var service = Lookup.service(sight, ref.substring(0, dot)).getId();
     var place = ref.substring(dot + 1);
     return place.matches("[0-9]{1,9}")
         ? state.tasksOfSlot(service, Integer.parseInt(place))

@@ -35,6 +35,21 @@ public final class Rejection extends StatusException {
     return new Rejection(Status.Code.PERMISSION_DENIED, Principals.denial(principal, needed));
   }
 
+  /// Refuses unless the caller whom this thread serves has the role.
+  public static void requireRole(UserRole needed) throws Rejection {
+    var principal = Principals.CURRENT.get();
+    if (!Principals.has(principal, needed)) {
+      throw denied(principal, needed);
+    }
+  }
+
+  /// The caller's role allows such requests, but not this one.
+  @FormatMethod
+  public static Rejection forbidden(String format, Object... values) {
+    return new Rejection(
+        Status.Code.PERMISSION_DENIED, "permission denied: " + format.formatted(values));
+  }
+
   /// The referenced object does not exist.
   @FormatMethod
   public static Rejection notFound(String format, Object... values) {

@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.Sharers;
+import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
@@ -13,6 +14,8 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackChange;
@@ -26,6 +29,7 @@ import dev.skein.state.Limits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -43,14 +47,14 @@ public final class StackAdmission {
   private static final int CHANGES_NAMED = 8;
 
   private final UnaryOperator<String> ids;
-  private final String user;
+  private final Principal principal;
   private final Instant now;
 
-  /// @param user who asks
-  public StackAdmission(IdSource source, String user, Instant now) {
+  /// @param principal who asks
+  public StackAdmission(IdSource source, Principal principal, Instant now) {
     var given = new HashMap<String, String>();
     this.ids = key -> given.computeIfAbsent(key, _ -> source.next());
-    this.user = user;
+    this.principal = principal;
     this.now = now;
   }
 
@@ -76,6 +80,9 @@ public final class StackAdmission {
   }
 
   public Decision deploy(ClusterState state, DeployStackRequest request) throws Rejection {
+    if (DeployerRights.limits(principal)) {
+      checkAsked(new DeployerRights(principal, state, state), request);
+    }
     var name = request.getName();
     var stack = withAuths(storedOrNew(state, name), request);
     var problems = new Problems();
@@ -93,15 +100,16 @@ public final class StackAdmission {
     var changes = new ArrayList<>(stored(state, definition, name, problems));
     changes.addAll(draft.versions());
     var revision =
-        StackRevision.newBuilder()
+        signed(StackRevision.newBuilder())
             .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
             .setDefinitionId(definition.getId())
-            .setUser(user)
             .setTimeout(Times.proto(timeout))
             .setRollbackOnFailure(request.getRollbackOnFailure())
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
-    var rehearsal = rehearse(state, changes, StackHistories.begun(stack, revision, now), problems);
+    var next = StackHistories.begun(stack, revision, now);
+    var rehearsal =
+        rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     rehearsal.answer().addAllWarnings(draft.warnings());
     rehearsal.answer().addAllWarnings(new Sharers(state).warnings(name, definition));
     if (isCurrent(state, stack, definition, revision, rehearsal)) {
@@ -124,7 +132,45 @@ public final class StackAdmission {
     return decided(state, StackHistories.begun(stack, revision, now), rehearsal, changes);
   }
 
+  /// Refuses before any other error can tell of another stack.
+  private static void checkAsked(DeployerRights deployer, DeployStackRequest request)
+      throws Rejection {
+    var name = request.getName();
+    var content = request.getContent();
+    deployer.requireStack(name);
+    for (var service : content.getServicesList()) {
+      var spec = service.getSpec();
+      if (request.getOnlyCount() == 0 || request.getOnlyList().contains(spec.getName())) {
+        deployer.checkName(Kinds.SERVICE, name, spec.getName());
+        deployer.checkAsked(Admission.tidied(spec));
+      }
+    }
+    for (var network : content.getNetworksList()) {
+      deployer.checkName(Kinds.NETWORK, name, network.getName());
+    }
+    for (var secret : content.getSecretsList()) {
+      deployer.checkName(Kinds.SECRET, name, secret.getName());
+    }
+    for (var config : content.getConfigsList()) {
+      deployer.checkName(Kinds.CONFIG, name, config.getName());
+    }
+  }
+
+  private StackRevision.Builder signed(StackRevision.Builder revision) {
+    revision.setUser(principal.getUser());
+    return DeployerRights.limits(principal)
+        ? revision.setDeployer(principal.toBuilder().clearTokenId().clearForwardedBy())
+        : revision;
+  }
+
+  private void requireSeen(String name) throws Rejection {
+    if (DeployerRights.limits(principal) && !principal.getStacksList().contains(name)) {
+      throw Rejection.notFound("stack %s not found", name);
+    }
+  }
+
   public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
+    requireSeen(request.getName());
     var stack = StackViews.stack(state, request.getName());
     var target =
         request.getRevision() == 0
@@ -134,9 +180,9 @@ public final class StackAdmission {
       throw Rejection.precondition(
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
-    var revision = StackHistories.restoring(state, stack, target).setUser(user);
+    var revision = signed(StackHistories.restoring(state, stack, target));
     var next = StackHistories.begun(stack, revision, now);
-    var rehearsal = rehearse(state, List.of(), next, new Problems());
+    var rehearsal = rehearse(state, List.of(), next, List.of(), new Problems());
     return isCurrent(state, stack, Stacks.definition(state, target), revision, rehearsal)
         ? unchanged(stack, rehearsal)
         : decided(state, next, rehearsal, List.of());
@@ -147,6 +193,7 @@ public final class StackAdmission {
     if (name.isEmpty()) {
       throw invalid("no stack was named");
     }
+    requireSeen(name);
     var scratch = new Scratch(state, now);
     var stack = state.byName(Kinds.STACK, name);
     if (stack != null && stack.getSpec().getName().equals(name)) {
@@ -227,12 +274,22 @@ public final class StackAdmission {
         : List.of(ChangeSets.update(Kinds.STACK_DEFINITION, stamped));
   }
 
+  /// @param logins those that the request brings
   private Rehearsal rehearse(
-      ClusterState state, List<Change> staged, Stack stack, Problems problems) throws Rejection {
+      ClusterState state,
+      List<Change> staged,
+      Stack stack,
+      Collection<RegistryAuth> logins,
+      Problems problems)
+      throws Rejection {
     var scratch = new Scratch(state, now);
     scratch.apply(staged);
     var rehearsal = new Rehearsal(scratch, stack, ids, problems);
     problems.throwAny();
+    if (DeployerRights.limits(principal)) {
+      new DeployerRights(principal, state, scratch.state())
+          .check(scratch.changes(), logins::contains);
+    }
     return rehearsal;
   }
 

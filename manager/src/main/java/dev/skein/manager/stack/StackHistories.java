@@ -34,8 +34,9 @@ final class StackHistories {
   static Stack begun(Stack stack, StackRevision.Builder next, Instant now) {
     var revisions = new ArrayList<StackRevision>();
     for (var revision : stack.getRevisionsList()) {
-      // Only a deployment needs the removals, and only those who wait for it the services.
-      var kept = revision.toBuilder().clearRemovals();
+      // Only a deployment needs the removals and rights, and only those who wait for it the
+      // services.
+      var kept = revision.toBuilder().clearRemovals().clearDeployer();
       if (revision.getNumber() != Stacks.latest(stack).getNumber()) {
         kept.clearServices();
       }
@@ -134,10 +135,11 @@ final class StackHistories {
               revision.getMessage() + "; there is no successful revision to roll back to"));
     }
     revision.setRollbackRevision(revision.getNumber() + 1);
-    return begun(
-        withLatest(stack, revision),
-        restoring(state, stack, good).setUser(revision.getUser()),
-        now);
+    var rollback = restoring(state, stack, good).setUser(revision.getUser());
+    if (revision.hasDeployer()) {
+      rollback.setDeployer(revision.getDeployer());
+    }
+    return begun(withLatest(stack, revision), rollback, now);
   }
 
   private static StackRevision.Builder ended(Stack stack, List<StackServiceStatus> services) {

@@ -14,6 +14,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Wait;
 import dev.skein.manager.plan.Wake;
+import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Ports;
@@ -71,6 +72,13 @@ public final class StackPlanner implements Planner {
       }
       var step = new Step(scratch, stack);
       var after = step.take();
+      try {
+        step.checkRights();
+      } catch (Rejection refused) {
+        scratch = new Scratch(state, now);
+        var failure = new Deployment.Failure(refused.getMessage(), "");
+        after = StackHistories.failed(state, stack, failure, List.of(), now);
+      }
       if (!scratch.changes().isEmpty() || !after.equals(stack)) {
         changes.add(ChangeSets.update(Kinds.STACK, after));
         changes.addAll(scratch.changes());
@@ -182,6 +190,15 @@ public final class StackPlanner implements Planner {
         failure = new Deployment.Failure(subject + refused.getMessage(), "");
       }
       return StackHistories.failed(state, stack, failure, deployment.statuses(), now);
+    }
+
+    /// The state may have changed since the request was admitted, and nobody has admitted the
+    /// rollback after a failure. Only the request could tell which logins were the deployer's.
+    void checkRights() throws Rejection {
+      if (revision.hasDeployer() && !isIdle()) {
+        new DeployerRights(revision.getDeployer(), state, scratch.state())
+            .check(scratch.changes(), _ -> true);
+      }
     }
 
     private boolean isIdle() {

@@ -44,8 +44,10 @@ public record StackRequests(
     return answer.toBuilder().setIndex(carryOut(change, false).getIndex()).build();
   }
 
-  private StackAdmission admission() {
-    return new StackAdmission(ids, Principals.CURRENT.get().getUser(), clock.instant());
+  /// A dry run commits nothing, so the role is checked here.
+  private StackAdmission admission() throws Rejection {
+    Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
+    return new StackAdmission(ids, Principals.CURRENT.get(), clock.instant());
   }
 
   private DeployStackResponse carryOut(ChangeStack change, boolean dryRun)

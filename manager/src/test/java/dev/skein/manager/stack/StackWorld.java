@@ -23,6 +23,7 @@ import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
@@ -31,6 +32,7 @@ import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
@@ -127,7 +129,10 @@ abstract class StackWorld {
   // ---- Requests
 
   StackAdmission admission() {
-    return new StackAdmission(ids, "ada", world.now());
+    return new StackAdmission(
+        ids,
+        Principal.newBuilder().setUser("ada").setRole(UserRole.USER_ROLE_ADMIN).build(),
+        world.now());
   }
 
   StackAdmission.Decision dryRun() throws Rejection {

@@ -12,12 +12,14 @@ import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
@@ -219,7 +221,11 @@ final class SimulatedStacks {
       return;
     }
     try {
-      var admission = new StackAdmission(ids, "user", leader.clock());
+      var admission =
+          new StackAdmission(
+              ids,
+              Principal.newBuilder().setUser("user").setRole(UserRole.USER_ROLE_ADMIN).build(),
+              leader.clock());
       var changes = request.decide(admission, cluster.state()).changes();
       if (!changes.isEmpty()) {
         leader.propose(ChangeSets.of(leader.clock(), changes), _ -> {});

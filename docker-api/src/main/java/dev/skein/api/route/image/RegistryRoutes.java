@@ -74,6 +74,7 @@ public record RegistryRoutes(LocalNode node, ClusterImages cluster) {
   private LoginStatus login(ApiRequest<?> request) throws StatusException {
     // Read as leniently as the header.
     var body = request.json();
+    ImageRights.requireRegistry(cluster.replica(), ImageName.hostOf(field(body, "serveraddress")));
     var _ =
         ImagesGrpc.newBlockingV2Stub(node.requireLocal())
             .login(
@@ -108,7 +109,13 @@ public record RegistryRoutes(LocalNode node, ClusterImages cluster) {
         cluster.isAvailable() && ImageName.isValid(name)
             ? StoredImages.find(cluster.newest(), ImageName.parse(name))
             : null;
+    if (stored != null && !ImageRights.mayUse(cluster.replica(), stored)) {
+      throw ApiException.notFound("No such image in your stacks or shares: " + name);
+    }
     if (stored == null) {
+      if (ImageName.isValid(name)) {
+        ImageRights.requireRegistry(cluster.replica(), ImageName.parse(name).host());
+      }
       return ImagesGrpc.newBlockingV2Stub(node.requireLocal())
           .resolve(RegistryRequest.newBuilder().setName(name).setAuth(auth).build());
     }

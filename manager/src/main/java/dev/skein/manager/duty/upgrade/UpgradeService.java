@@ -26,6 +26,7 @@ import dev.skein.proto.v1.UpgradeResponse;
 import dev.skein.proto.v1.UpgradeStep;
 import dev.skein.proto.v1.UpgradeStepState;
 import dev.skein.proto.v1.UpgradesGrpc;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -117,6 +118,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     Answer.to(
         observer,
         () -> {
+          Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
           UpgradeAdmission.requireIdle(Answer.await(store.read()));
           upload.append(chunk);
           return Empty.getDefaultInstance();
@@ -128,6 +130,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
     Answer.to(
         observer,
         () -> {
+          Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
           if (request.hasDigest()) {
             UpgradeAdmission.requireIdle(Answer.await(store.read()));
             upload.require(request.getDigest());

@@ -3,9 +3,11 @@ package dev.skein.manager.session.exec;
 import com.google.protobuf.Empty;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.query.ExecTarget;
+import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Principals;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -14,6 +16,8 @@ import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import io.grpc.BindableService;
 import io.grpc.Metadata;
@@ -22,6 +26,7 @@ import io.grpc.StatusException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -88,7 +93,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
     if (id.isEmpty() || runs.containsKey(id)) {
       throw Status.INVALID_ARGUMENT.withDescription("a command needs a new id").asException();
     }
-    var task = ExecTarget.find(state.get(), request.getTarget());
+    var task = target(request);
     if (runs.values().stream().filter(run -> run.isOn(task.getNodeId())).count() >= NODE_RUNS_MAX) {
       throw Rejection.exhausted(
           "the task's node runs %s commands already, its limit", NODE_RUNS_MAX);
@@ -104,10 +109,23 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
         new RelayedRun(
             request.toBuilder().setTarget(task.getId()).build(),
             task.getNodeId(),
+            Principals.CURRENT.get().getUser(),
             client,
             () -> runs.remove(id));
     runs.put(id, run);
     return run;
+  }
+
+  private Task target(ExecRun request) throws Rejection {
+    Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
+    var principal = Principals.CURRENT.get();
+    var now = state.get();
+    var task = ExecTarget.find(Sight.of(principal, now), request.getTarget());
+    if (DeployerRights.limits(principal)) {
+      var service = Objects.requireNonNull(now.service(task.getServiceId()));
+      new DeployerRights(principal, now, now).requirePlain(service, "you can't run commands in it");
+    }
+    return task;
   }
 
   private void invite(String id, RelayedRun run) {
@@ -126,7 +144,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
   @Override
   public void send(ExecInput input, StreamObserver<Empty> sender) {
     var run = runs.get(input.getId());
-    if (run == null) {
+    if (run == null || !run.takesInputOf(Principals.CURRENT.get())) {
       sender.onError(RelayedRun.NOT_RUNNING.asException());
     } else {
       run.send(input, sender);

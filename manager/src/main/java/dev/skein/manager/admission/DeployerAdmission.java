@@ -1,0 +1,114 @@
+package dev.skein.manager.admission;
+
+import com.google.protobuf.Message;
+import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rights.DeployerRights;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
+import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RegistryAuth;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kind;
+import dev.skein.state.Kinds;
+import dev.skein.state.Outcome;
+import java.time.Instant;
+import java.util.List;
+
+/// Admits a deployer's mutation. The resulting changes decide. The request is checked first, so
+/// that no other error comes before a refusal or tells of what the deployer may not see.
+final class DeployerAdmission {
+  private final Principal principal;
+  private final ClusterState state;
+  private final Sight sight;
+  private final DeployerRights deployer;
+
+  DeployerAdmission(Principal principal, ClusterState state) {
+    this.principal = principal;
+    this.state = state;
+    this.sight = Sight.of(principal, state);
+    this.deployer = new DeployerRights(principal, state, state);
+  }
+
+  Admitted admit(Admission admission, Mutation mutation) throws Rejection {
+    var admitted = admission.admit(state, checked(mutation));
+    if (admitted.changes().isEmpty()) {
+      return admitted;
+    }
+    var applied =
+        state.apply(state.index() + 1, List.of(ChangeSets.of(Instant.EPOCH, admitted.changes())));
+    if (applied.outcomes().getFirst() instanceof Outcome.Conflict(var message)) {
+      throw Rejection.precondition("%s", message);
+    }
+    var login =
+        switch (mutation) {
+          case Mutation.CreateService create -> create.request().getRegistryAuth();
+          case Mutation.UpdateService update -> update.request().getRegistryAuth();
+          default -> RegistryAuth.getDefaultInstance();
+        };
+    new DeployerRights(principal, state, applied.state()).check(admitted.changes(), login::equals);
+    return admitted;
+  }
+
+  /// The mutation with the id of the object that the deployer means.
+  private Mutation checked(Mutation mutation) throws Rejection {
+    return switch (mutation) {
+      case Mutation.CreateService(var request, _, _) -> {
+        var spec = request.getSpec();
+        deployer.checkAsked(Admission.tidied(spec));
+        deployer.checkName(
+            Kinds.SERVICE, spec.getLabelsOrDefault(Stacks.LABEL, ""), spec.getName());
+        yield mutation;
+      }
+      case Mutation.UpdateService(var request, var now) -> {
+        var id = Lookup.service(sight, request.getRef()).getId();
+        deployer.checkAsked(Admission.tidied(request.getSpec()));
+        yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
+      }
+      case Mutation.RemoveService(var request) ->
+          new Mutation.RemoveService(
+              request.toBuilder().setRef(Lookup.service(sight, request.getRef()).getId()).build());
+      case Mutation.CreateObject(var request, _) -> {
+        checkNew(kind(request.getObject().getObjectCase().getNumber()), request.getObject());
+        yield mutation;
+      }
+      case Mutation.UpdateObject(var request, var id, var now) -> {
+        var own = own(kind(request.getObject().getObjectCase().getNumber()), request.getRef());
+        yield new Mutation.UpdateObject(request.toBuilder().setRef(own).build(), id, now);
+      }
+      case Mutation.RemoveObject(var request) ->
+          new Mutation.RemoveObject(
+              request.toBuilder()
+                  .setRef(own(kind(request.getKindValue()), request.getRef()))
+                  .build());
+      default -> mutation;
+    };
+  }
+
+  private Kind<?> kind(int number) throws Rejection {
+    return Stacks.KINDS.stream()
+        .filter(kind -> kind.number() == number)
+        .findFirst()
+        .orElseThrow(() -> Rejection.denied(principal, UserRole.USER_ROLE_ADMIN));
+  }
+
+  private <M extends Message> void checkNew(Kind<M> kind, Object asked) throws Rejection {
+    deployer.checkNew(kind, kind.in(asked));
+  }
+
+  private <M extends Message> String own(Kind<M> kind, String ref) throws Rejection {
+    var found =
+        kind.equals(Kinds.NETWORK)
+            ? kind.in(Kinds.NETWORK.wrap(Lookup.network(sight, ref)))
+            : Lookup.object(sight, kind, ref);
+    if (!sight.mayChangeStack(Stacks.owner(kind, found))) {
+      throw Rejection.forbidden(
+          "%s %s is not of your stacks: only an admin may change it", kind, ref);
+    }
+    return kind.id(found);
+  }
+}

@@ -2,6 +2,7 @@ package dev.skein.worker.runtime;
 
 import dev.skein.host.cgroup.Containment;
 import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
@@ -149,7 +150,15 @@ public abstract class SupervisingRuntime<T extends StartedTask> implements TaskR
   @Override
   public TaskUsage usage(String taskId) throws IOException {
     var task = find(taskId);
-    return task.runs() ? services.containment().usage(taskId, task.main()) : TaskUsage.NONE;
+    var main = task.main();
+    var usage = task.runs() ? services.containment().usage(taskId, main) : TaskUsage.NONE;
+    if (main == null || !task.runs() || !ProcFs.hasOwnNetwork(main.pid())) {
+      return usage;
+    }
+    var links = ProcFs.linkTraffic(main.pid());
+    return usage.withLinks(
+        links.stream().mapToLong(ProcFs.LinkTraffic::receivedBytes).sum(),
+        links.stream().mapToLong(ProcFs.LinkTraffic::sentBytes).sum());
   }
 
   @Override

@@ -5,6 +5,7 @@ import dev.skein.ingress.MeshStats;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.ProxyStats;
+import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -79,7 +80,14 @@ public final class StatsSampler {
       }
     }
     tasks = seen;
-    stats.addAllServices(traffic.sample(mesh, http, seconds));
+    var services = traffic.sample(mesh, http, seconds);
+    stats
+        .addAllServices(services)
+        .getNodeBuilder()
+        .setRequestsPerSecond(
+            services.stream().mapToDouble(ServiceTraffic::getRequestsPerSecond).sum())
+        .setErrorsPerSecond(
+            services.stream().mapToDouble(ServiceTraffic::getErrorsPerSecond).sum());
     takenAt = now;
     costNanos = nanoTime.getAsLong() - now;
     return stats.build();
@@ -113,7 +121,14 @@ public final class StatsSampler {
   }
 
   private static TaskStats task(String id, TaskUsage before, TaskUsage after, double seconds) {
-    return TaskStats.newBuilder()
+    var stats = TaskStats.newBuilder();
+    if (before.links() instanceof TaskUsage.Links from
+        && after.links() instanceof TaskUsage.Links to) {
+      stats
+          .setReceivedBytesPerSecond(rate(from.receivedBytes(), to.receivedBytes(), seconds))
+          .setSentBytesPerSecond(rate(from.sentBytes(), to.sentBytes(), seconds));
+    }
+    return stats
         .setTaskId(id)
         .setNanoCpus(rate(before.cpuTime().toNanos(), after.cpuTime().toNanos(), seconds))
         .setMemoryBytes(after.memoryBytes())

@@ -9,6 +9,8 @@ import java.util.TreeMap;
 
 /// Turns the counters of published ports and routes into each service's rates. Not thread-safe.
 final class TrafficSampler {
+  private static final int ANSWERS_5XX = 4;
+
   private Map<String, Sums> last = Map.of();
 
   /// The counters of all ports and routes of one service.
@@ -18,6 +20,7 @@ final class TrafficSampler {
     long connections;
     long httpConnections;
     long requests;
+    long errors;
     long received;
     long sent;
   }
@@ -49,6 +52,8 @@ final class TrafficSampler {
     for (var counters : http.getCountersList()) {
       var sums = services.computeIfAbsent(counters.getServiceId(), _ -> new Sums());
       sums.requests += counters.getRequests();
+      sums.errors +=
+          counters.getAnswersCount() > ANSWERS_5XX ? counters.getAnswers(ANSWERS_5XX) : 0;
       if (counters.getPort() != 0) {
         // The mesh's counters have the rest.
         sums.httpConnections += counters.getConnections();
@@ -71,6 +76,7 @@ final class TrafficSampler {
         .setConnectionsPerSecond(rate(before.connections, now.connections, seconds))
         .setHttpConnectionsPerSecond(rate(before.httpConnections, now.httpConnections, seconds))
         .setRequestsPerSecond(rate(before.requests, now.requests, seconds))
+        .setErrorsPerSecond(rate(before.errors, now.errors, seconds))
         .setReceivedBytesPerSecond((long) rate(before.received, now.received, seconds))
         .setSentBytesPerSecond((long) rate(before.sent, now.sent, seconds));
   }

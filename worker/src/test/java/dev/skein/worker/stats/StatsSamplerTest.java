@@ -147,9 +147,16 @@ final class StatsSamplerTest {
                 .setWrittenBytesPerSecond(20)
                 .setReceivedBytesPerSecond(30)
                 .setSentBytesPerSecond(40)
+                .setRequestsPerSecond(0)
+                .setErrorsPerSecond(0)
                 .build());
     assertThat(sampleAfter(2).getNode())
-        .isEqualTo(NodeUsage.newBuilder().setMemoryBytes(77).build());
+        .isEqualTo(
+            NodeUsage.newBuilder()
+                .setMemoryBytes(77)
+                .setRequestsPerSecond(0)
+                .setErrorsPerSecond(0)
+                .build());
   }
 
   @Test
@@ -235,5 +242,31 @@ final class StatsSamplerTest {
     assertThat(web.getConnectionsPerSecond()).isEqualTo(8);
     assertThat(web.getHttpConnectionsPerSecond()).isEqualTo(5);
     assertThat(web.getRequestsPerSecond()).isEqualTo(250);
+  }
+
+  @Test
+  void aTaskWithItsOwnNetworkReportsItsBytes() {
+    task("a", TaskState.TASK_STATE_RUNNING, usage(0, 1, 0, 0).withLinks(100, 1_000));
+    sampleAfter(2);
+    task("a", TaskState.TASK_STATE_RUNNING, usage(0, 1, 0, 0).withLinks(100, 1_400));
+    var task = sampleAfter(2).getTasks(0);
+    assertThat(task.hasReceivedBytesPerSecond()).isTrue();
+    assertThat(task.getReceivedBytesPerSecond()).isZero();
+    assertThat(task.getSentBytesPerSecond()).isEqualTo(200);
+  }
+
+  @Test
+  void answersFrom500AreErrorsOfTheServiceAndOfTheNode() {
+    http.addCountersBuilder().setServiceId("api").setRequests(4);
+    http.addCountersBuilder()
+        .setServiceId("web")
+        .setRequests(20)
+        .addAllAnswers(List.of(0L, 10L, 0L, 4L, 6L));
+    var stats = sampleAfter(2);
+    assertThat(stats.getServicesList())
+        .map(ServiceTraffic::getErrorsPerSecond)
+        .containsExactly(0.0, 3.0);
+    assertThat(stats.getNode().getRequestsPerSecond()).isEqualTo(12);
+    assertThat(stats.getNode().getErrorsPerSecond()).isEqualTo(3);
   }
 }

@@ -35,7 +35,13 @@ record UsageIntake(Intake intake) {
   }
 
   private NodeUsage usage(NodeUsage told) {
-    return NodeUsage.newBuilder()
+    var taken = NodeUsage.newBuilder();
+    if (told.hasRequestsPerSecond()) {
+      taken
+          .setRequestsPerSecond(rate("requests", told.getRequestsPerSecond()))
+          .setErrorsPerSecond(rate("errors", told.getErrorsPerSecond()));
+    }
+    return taken
         .setNanoCpus(intake.amount("CPU time", told.getNanoCpus()))
         .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
         .setReadBytesPerSecond(intake.amount("bytes read", told.getReadBytesPerSecond()))
@@ -47,7 +53,14 @@ record UsageIntake(Intake intake) {
   }
 
   private TaskStats usage(TaskStats told) {
-    return TaskStats.newBuilder()
+    var taken = TaskStats.newBuilder();
+    if (told.hasReceivedBytesPerSecond()) {
+      taken
+          .setReceivedBytesPerSecond(
+              intake.amount("bytes received", told.getReceivedBytesPerSecond()))
+          .setSentBytesPerSecond(intake.amount("bytes sent", told.getSentBytesPerSecond()));
+    }
+    return taken
         .setTaskId(told.getTaskId())
         .setNanoCpus(intake.amount("CPU time", told.getNanoCpus()))
         .setMemoryBytes(intake.amount("memory", told.getMemoryBytes()))
@@ -72,6 +85,7 @@ record UsageIntake(Intake intake) {
         .setWaiting(intake.amount("waiting connections", told.getWaiting()))
         .setConnectionsPerSecond(rate("connections", told.getConnectionsPerSecond()))
         .setHttpConnectionsPerSecond(rate("connections", told.getHttpConnectionsPerSecond()))
+        .setErrorsPerSecond(rate("errors", told.getErrorsPerSecond()))
         .setRequestsPerSecond(rate("requests", told.getRequestsPerSecond()))
         .setReceivedBytesPerSecond(
             intake.amount("bytes received", told.getReceivedBytesPerSecond()))

@@ -39,6 +39,7 @@ import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.session.transfer.TransferService;
+import dev.skein.manager.usage.UsageKeeper;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Proxies;
 import dev.skein.proto.v1.NodeReport;
@@ -112,6 +113,7 @@ public final class ManagerNode implements AutoCloseable {
   private final LoopMetrics planning;
   private final CallAudit callAudit;
   private final AuditTrailService auditTrail;
+  private final UsageKeeper usage;
   private final List<LeaderDuty> duties;
   private final List<BindableService> services;
 
@@ -147,6 +149,7 @@ public final class ManagerNode implements AutoCloseable {
         new Mutations(store, new Admission(raft::peers, config.random()), config.clock(), calls);
     callAudit = new CallAudit(config.audit());
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels);
+    usage = new UsageKeeper(config, store, channels);
     planning = new LoopMetrics(config.nanoTime());
     dispatcher =
         new DispatcherService(
@@ -168,6 +171,7 @@ public final class ManagerNode implements AutoCloseable {
             dispatcher,
             execs,
             upgrades,
+            usage.recording(stats),
             new RoleFollower(store, roster),
             new CertificateKeeper(store, config.clock(), config.random()),
             new AcmeDuty(
@@ -190,6 +194,7 @@ public final class ManagerNode implements AutoCloseable {
             dispatcher,
             execs,
             execs.relay(),
+            usage.service(),
             new TransferService(store::state, raft::isLeader),
             auditTrail,
             new TokenService(store, mutations, config.random(), config.clock()),
@@ -218,6 +223,7 @@ public final class ManagerNode implements AutoCloseable {
               CallerInterceptor.forLocalCalls(config.nodeId()));
       localChannel = InProcessChannelBuilder.forName(localName()).executor(calls).build();
       remote = serveOthers();
+      usage.start();
     } catch (IOException e) {
       close();
       throw e;
@@ -360,6 +366,7 @@ public final class ManagerNode implements AutoCloseable {
     }
     events.close();
     raft.close();
+    usage.close();
     acceptor.close();
     channels.close();
 

@@ -6,6 +6,7 @@ import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;
 import io.grpc.ServerInterceptor;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.InstantSource;
 import java.util.function.LongSupplier;
@@ -16,6 +17,7 @@ import java.util.function.LongSupplier;
 /// @param listen address of the server for other nodes
 /// @param connectionsMax maximum concurrent connections to that server
 /// @param raft settings of this member of the Raft group
+/// @param usage the directory for the history of usage
 /// @param server TLS credentials for incoming connections; clients may have no certificate
 /// @param rootCheck refuses calls on connections whose certificate is not trusted any more
 /// @param client TLS credentials for connections to other managers
@@ -26,6 +28,7 @@ public record ManagerConfig(
     InetSocketAddress listen,
     int connectionsMax,
     RaftConfig raft,
+    Path usage,
     ServerCredentials server,
     ServerInterceptor rootCheck,
     ChannelCredentials client,

@@ -58,6 +58,11 @@ public final class DaemonFiles {
     return root.resolve("raft");
   }
 
+  /// A manager's history of usage.
+  public Path usage() {
+    return root.resolve("usage");
+  }
+
   /// The data keys, wrapped.
   public Path keys() {
     return root.resolve("data-keys");
@@ -192,9 +197,10 @@ public final class DaemonFiles {
     DurableFile.syncDirectory(root);
   }
 
-  /// Deletes the replicated state of a node that is not a manager.
+  /// Deletes the replicated state and the history of a node that is not a manager.
   public void forgetRaft() throws IOException {
     StoredState.forget(raft());
+    FileTree.delete(usage());
     Files.deleteIfExists(keys());
     DurableFile.syncDirectory(root);
   }

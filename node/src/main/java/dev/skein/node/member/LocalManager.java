@@ -204,6 +204,7 @@ public final class LocalManager {
                 addresses.listenRpc(),
                 OpenFiles.here().rpcConnections(),
                 raft,
+                files.usage(),
                 tls.serverCredentials(),
                 new RootCheck(tls),
                 tls.channelCredentials(),

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.ReportsGrpc;
 import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.UpgradesGrpc;
+import dev.skein.proto.v1.UsageRecordsGrpc;
 import java.util.Map;
 
 /// Which roles may call which service. Unlisted services refuse all callers.
@@ -38,6 +39,7 @@ enum AccessPolicy {
           Map.entry(ExecRelayGrpc.SERVICE_NAME, MEMBERS),
           Map.entry(ExecGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(TokensGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(UsageRecordsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(ControlGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(MembershipGrpc.SERVICE_NAME, MANAGERS));

@@ -1,0 +1,75 @@
+package dev.skein.manager.usage;
+
+import dev.skein.model.Measure;
+import dev.skein.model.Sha256;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+
+/// What one service, one node or the cluster used during one step. The arrays have a value for each
+/// [Measure], and NaN where nothing was measured.
+///
+/// @param steps the number of measured steps of [Tier#FINE] behind it
+/// @param peak the highest of those steps
+@SuppressWarnings("ArrayRecordComponent") // Rows are never compared or changed.
+record Row(long key, int steps, double[] average, double[] peak) {
+  static final int MEASURES = Measure.ALL.size();
+
+  /// The key of the service, node or cluster with this id.
+  static long key(String id) {
+    return ByteBuffer.wrap(Sha256.of(id.getBytes(StandardCharsets.UTF_8))).getLong();
+  }
+
+  static double[] gaps() {
+    var values = new double[MEASURES];
+    Arrays.fill(values, Double.NaN);
+    return values;
+  }
+
+  /// The sum of rows of the same step. A value is a gap if it is one in all rows.
+  static Row sum(List<Row> rows) {
+    var average = gaps();
+    var peak = gaps();
+    var steps = 0;
+    for (var row : rows) {
+      steps = Math.max(steps, row.steps);
+      addKnown(average, row.average);
+      addKnown(peak, row.peak);
+    }
+    return new Row(0, steps, average, peak);
+  }
+
+  private static void addKnown(double[] sum, double[] values) {
+    for (var i = 0; i < MEASURES; i++) {
+      if (!Double.isNaN(values[i])) {
+        sum[i] = Double.isNaN(sum[i]) ? values[i] : sum[i] + values[i];
+      }
+    }
+  }
+
+  /// Combines consecutive rows into one for their whole time. Not thread-safe.
+  static final class Mean {
+    private final double[] sum = new double[MEASURES];
+    private final int[] weight = new int[MEASURES];
+    private final double[] peak = gaps();
+    private int steps;
+
+    void add(Row row) {
+      steps += row.steps;
+      for (var i = 0; i < MEASURES; i++) {
+        if (!Double.isNaN(row.average[i])) {
+          peak[i] = weight[i] == 0 ? row.peak[i] : Math.max(peak[i], row.peak[i]);
+          sum[i] += row.average[i] * row.steps;
+          weight[i] += row.steps;
+        }
+      }
+    }
+
+    Row row(long key) {
+      var average = new double[MEASURES];
+      Arrays.setAll(average, i -> weight[i] == 0 ? Double.NaN : sum[i] / weight[i]);
+      return new Row(key, steps, average, peak.clone());
+    }
+  }
+}

@@ -1,0 +1,131 @@
+package dev.skein.manager.usage;
+
+import dev.skein.model.Measure;
+import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStats;
+import dev.skein.state.ClusterState;
+import java.util.HashMap;
+import java.util.Map;
+
+/// What all services and nodes use at one moment, as a value for each [Measure]. A sum has the
+/// nodes that report. What one of them does not measure is NaN, and so is the sum. Pure.
+final class Sample {
+  private static final double NANOS_PER_CPU = 1e9;
+
+  // The places of measures in a row.
+  private static final int RECEIVED = Measure.ALL.indexOf(Measure.RECEIVED);
+  private static final int REQUESTS = Measure.ALL.indexOf(Measure.REQUESTS);
+
+  private Sample() {}
+
+  /// The values by the id of the service, the node or the cluster.
+  ///
+  /// @param reports the nodes' fresh reports, by node id
+  static Map<String, double[]> of(ClusterState state, Map<String, NodeStats> reports) {
+    var values = new HashMap<String, double[]>();
+    var ofTasks = new HashMap<String, double[]>();
+    var ofMeshes = new HashMap<String, double[]>();
+    var cluster = state.cluster();
+    if (cluster == null || reports.isEmpty()) {
+      return values;
+    }
+    reports.forEach(
+        (nodeId, report) -> {
+          if (report.hasNode()) {
+            add(values, nodeId, node(report.getNode()));
+            add(values, cluster.getId(), node(report.getNode()));
+          }
+          for (var used : report.getTasksList()) {
+            var task = state.task(used.getTaskId());
+            if (task != null) {
+              add(ofTasks, task.getServiceId(), task(used));
+            }
+          }
+          var countsRequests = report.getNode().hasRequestsPerSecond();
+          for (var traffic : report.getServicesList()) {
+            var mesh = new double[Row.MEASURES];
+            mesh[RECEIVED] = (double) traffic.getReceivedBytesPerSecond();
+            mesh[RECEIVED + 1] = (double) traffic.getSentBytesPerSecond();
+            mesh[REQUESTS] = known(countsRequests, traffic.getRequestsPerSecond());
+            mesh[REQUESTS + 1] = known(countsRequests, traffic.getErrorsPerSecond());
+            add(ofMeshes, traffic.getServiceId(), mesh);
+          }
+        });
+    var zeros = new double[Row.MEASURES];
+    for (var service : state.services().values()) {
+      var used = ofTasks.get(service.getId());
+      if (used == null) {
+        used = runs(state, service) ? Row.gaps() : zeros.clone();
+      }
+      values.put(
+          service.getId(), withMesh(service, used, ofMeshes.getOrDefault(service.getId(), zeros)));
+    }
+    return values;
+  }
+
+  private static double[] withMesh(Service service, double[] used, double[] mesh) {
+    var ports = service.getSpec().getEndpointSpec().getPortsList();
+    var routes = service.getSpec().getRoutesList();
+    var isInMesh =
+        !routes.isEmpty()
+            || ports.stream()
+                .anyMatch(port -> port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST);
+    if (Double.isNaN(used[RECEIVED]) && isInMesh) {
+      System.arraycopy(mesh, RECEIVED, used, RECEIVED, 2);
+    }
+    var hasRequests =
+        routes.stream().anyMatch(route -> route.getTls() != RouteTls.ROUTE_TLS_PASSTHROUGH)
+            || ports.stream()
+                .anyMatch(port -> port.getOptions().getApp() == AppProtocol.APP_PROTOCOL_HTTP);
+    System.arraycopy(hasRequests ? mesh : Row.gaps(), REQUESTS, used, REQUESTS, 2);
+    return used;
+  }
+
+  private static boolean runs(ClusterState state, Service service) {
+    return state.tasksOfService(service.getId()).stream()
+        .anyMatch(task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING);
+  }
+
+  private static double[] node(NodeUsage used) {
+    return new double[] {
+      used.getNanoCpus() / NANOS_PER_CPU,
+      (double) used.getMemoryBytes(),
+      (double) used.getReadBytesPerSecond(),
+      (double) used.getWrittenBytesPerSecond(),
+      (double) used.getReceivedBytesPerSecond(),
+      (double) used.getSentBytesPerSecond(),
+      known(used.hasRequestsPerSecond(), used.getRequestsPerSecond()),
+      known(used.hasRequestsPerSecond(), used.getErrorsPerSecond())
+    };
+  }
+
+  private static double[] task(TaskStats used) {
+    return new double[] {
+      used.getNanoCpus() / NANOS_PER_CPU,
+      (double) used.getMemoryBytes(),
+      (double) used.getReadBytesPerSecond(),
+      (double) used.getWrittenBytesPerSecond(),
+      known(used.hasReceivedBytesPerSecond(), (double) used.getReceivedBytesPerSecond()),
+      known(used.hasReceivedBytesPerSecond(), (double) used.getSentBytesPerSecond()),
+      Double.NaN,
+      Double.NaN
+    };
+  }
+
+  private static double known(boolean isMeasured, double value) {
+    return isMeasured ? value : Double.NaN;
+  }
+
+  private static void add(Map<String, double[]> sums, String id, double[] values) {
+    var sum = sums.computeIfAbsent(id, _ -> new double[Row.MEASURES]);
+    for (var i = 0; i < sum.length; i++) {
+      sum[i] += values[i];
+    }
+  }
+}

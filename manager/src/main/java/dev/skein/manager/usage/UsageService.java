@@ -1,0 +1,114 @@
+package dev.skein.manager.usage;
+
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
+import dev.skein.model.Measure;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.UsageCopies;
+import dev.skein.proto.v1.UsageHistory;
+import dev.skein.proto.v1.UsageInventory;
+import dev.skein.proto.v1.UsageQuery;
+import dev.skein.proto.v1.UsageRecordsGrpc;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.Kinds;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+
+/// Answers users and other managers from this manager's records. Thread-safe.
+public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
+  private static final int WAIT_SECONDS = 5;
+
+  /// A node's requests and errors are those of all stacks.
+  private static final List<Measure> OF_MACHINES =
+      Measure.ALL.subList(0, Measure.ALL.indexOf(Measure.REQUESTS));
+
+  private final ClusterStore cluster;
+  private final UsageStore store;
+  private final InstantSource clock;
+
+  /// One call reads at a time, so that calls can't take all processors or pile up at a stuck disk.
+  private final Semaphore turn = new Semaphore(1, true);
+
+  @FunctionalInterface
+  private interface Reading<T> {
+    T read() throws IOException;
+  }
+
+  public UsageService(ClusterStore cluster, UsageStore store, InstantSource clock) {
+    this.cluster = cluster;
+    this.store = store;
+    this.clock = clock;
+  }
+
+  @Override
+  public void read(UsageQuery query, StreamObserver<UsageHistory> observer) {
+    Answer.to(observer, () -> history(query, Sight.current(Answer.await(cluster.read()))));
+  }
+
+  UsageHistory history(UsageQuery query, Sight sight) throws StatusException, InterruptedException {
+    var range = query.getRangeSeconds();
+    if (range < 1 || range > Tier.HOUR.kept) {
+      throw Rejection.invalid("the range must be from 1 to %d seconds", Tier.HOUR.kept);
+    }
+    var chart = new Chart(store, ids(query, sight));
+    var measures =
+        query.hasService() || query.hasStack() || sight.seesAll() ? Measure.ALL : OF_MACHINES;
+    var history = inTurn(() -> chart.read(clock.instant().getEpochSecond(), range, measures));
+    var trouble = store.trouble();
+    if (!trouble.isEmpty()) {
+      history.setWarning(
+          "the leader can't store the history of usage: "
+              + (sight.isAdmin() ? trouble : "tell an admin"));
+    }
+    return history.build();
+  }
+
+  private static List<String> ids(UsageQuery query, Sight sight) throws Rejection {
+    var state = sight.state();
+    return switch (query.getOfCase()) {
+      case SERVICE -> List.of(Lookup.service(sight, query.getService()).getId());
+      case STACK -> servicesOf(query.getStack(), sight);
+      case NODE -> List.of(Lookup.node(state, query.getNode()).getId());
+      case OF_NOT_SET -> List.of(Lookup.cluster(state).getId());
+    };
+  }
+
+  private static List<String> servicesOf(String stack, Sight sight) throws Rejection {
+    var services = Stacks.members(sight.state(), Kinds.SERVICE, stack).values();
+    var exists = !services.isEmpty() || sight.state().byName(Kinds.STACK, stack) != null;
+    if (stack.isEmpty() || !exists || !sight.seesStack(stack)) {
+      throw Rejection.notFound("stack %s not found", stack);
+    }
+    return services.stream().map(Service::getId).toList();
+  }
+
+  @Override
+  public void copy(UsageInventory inventory, StreamObserver<UsageCopies> observer) {
+    Answer.to(observer, () -> inTurn(() -> new Copies(store).answer(inventory)));
+  }
+
+  private <T> T inTurn(Reading<T> reading) throws StatusException, InterruptedException {
+    if (!turn.tryAcquire(WAIT_SECONDS, TimeUnit.SECONDS)) {
+      throw Rejection.exhausted("the history of usage is busy, or its disk is slow: try again");
+    }
+    try {
+      return reading.read();
+    } catch (IOException e) {
+      throw Status.INTERNAL
+          .withDescription("cannot read the history of usage: " + e.getMessage())
+          .withCause(e)
+          .asException();
+    } finally {
+      turn.release();
+    }
+  }
+}

@@ -1,0 +1,330 @@
+package dev.skein.manager.usage;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.withinPercentage;
+
+import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.sight.Sight;
+import dev.skein.model.Features;
+import dev.skein.model.Measure;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UsageHistory;
+import dev.skein.proto.v1.UsageQuery;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.InMemoryStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.LongUnaryOperator;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Managers with real files and a clock that the test moves. The service `web` runs on node `a`.
+class UsageHistoryTest {
+  private static final int HOUR = 3600;
+  private static final int DAY = 24 * HOUR;
+  private static final long START = 20_000L * DAY;
+
+  @TempDir Path root;
+
+  private final World world = new World().cluster(0).nodes("a").create(inStack("web", 1)).work();
+  private UsageStore.Room room = UsageStore.Room.ENOUGH;
+  private long now = START;
+
+  private static ServiceSpec.Builder inStack(String name, int replicas) {
+    return World.replicated(name, replicas).putLabels(Stacks.LABEL, "shop");
+  }
+
+  private UsageStore manager(String name) {
+    return new UsageStore(root.resolve(name), () -> room);
+  }
+
+  /// Each running task of `web` has this much memory.
+  private Map<String, NodeStats> reports(long memory) {
+    var report = NodeStats.newBuilder();
+    report.getNodeBuilder().setMemoryBytes(2 * memory).setRequestsPerSecond(1);
+    for (var task : world.running("web")) {
+      report.addTasksBuilder().setTaskId(task.getId()).setMemoryBytes(memory);
+    }
+    return Map.of("a", report.build());
+  }
+
+  /// One leadership, with a sample every `pause` seconds.
+  private void lead(UsageStore store, long seconds, int pause, LongUnaryOperator memoryAt)
+      throws IOException {
+    var recorder = new Recorder(store);
+    for (var end = now + seconds; now < end; now += pause) {
+      recorder.sample(now, world.state(), reports(memoryAt.applyAsLong(now)));
+    }
+    recorder.sample(now, world.state(), Map.of());
+  }
+
+  private UsageHistory web(UsageStore store, int range) throws IOException {
+    return new Chart(store, List.of("web")).read(now + 2, range, List.of(Measure.MEMORY)).build();
+  }
+
+  private int copy(UsageStore from, UsageStore to) throws IOException {
+    var records = 0;
+    for (var again = true; again; ) {
+      var answer = new Copies(from).answer(new Copies(to).inventory(now));
+      records += answer.getRecordsCount();
+      again = new Copies(to).take(answer, now);
+    }
+    return records;
+  }
+
+  private List<Path> files(String manager) throws IOException {
+    try (var files = Files.list(root.resolve(manager))) {
+      return files.sorted().toList();
+    }
+  }
+
+  @Test
+  void sixWeeksLeaveFiveInBoundedFilesWithPeaksAndGaps() throws IOException {
+    var store = manager("m");
+    lead(store, 30 * DAY, 1800, _ -> 100);
+    now += 2 * DAY;
+    lead(store, 10 * DAY - HOUR, 1800, _ -> 100);
+    lead(store, HOUR, 10, time -> time == START + 42 * DAY - 600 ? 900 : 100);
+
+    var weeks = web(manager("m"), 35 * DAY);
+    assertThat(weeks.getStart().getSeconds()).isEqualTo(START + 7 * DAY);
+    assertThat(weeks.getStepSeconds()).isEqualTo(3 * HOUR);
+    assertThat(weeks.getMemoryBytesList().subList(0, 23 * 8)).containsOnly(100.0);
+    assertThat(weeks.getMemoryBytesList().subList(23 * 8, 25 * 8)).containsOnly(Measure.GAP);
+    assertThat(weeks.getMemoryBytesList().subList(25 * 8, 279)).containsOnly(100.0);
+    assertThat(weeks.getMemoryBytes(279)).isEqualTo(102);
+    assertThat(weeks.getSummaries(0).getPeak()).isEqualTo(900);
+    assertThat(weeks.getSummaries(0).getNow()).isEqualTo(100);
+    assertThat(files("m")).hasSize(38 + 26 + 30 + 37);
+    for (var range :
+        new int[] {300, 901, HOUR, 5 * HOUR, 6 * HOUR, DAY, 2 * DAY, 7 * DAY, 9 * DAY}) {
+      var history = web(store, range);
+      assertThat(history.getMemoryBytesCount()).isEqualTo(history.getSteps()).isBetween(30, 360);
+      assertThat(history.getSteps() * history.getStepSeconds()).isGreaterThanOrEqualTo(range);
+      assertThat(history.getMemoryBytesList().getLast()).isGreaterThanOrEqualTo(100);
+    }
+  }
+
+  @Test
+  void aNewLeaderGetsWhatItMissedAndCorrectsItsCoarseSteps() throws IOException {
+    var first = manager("first");
+    var second = manager("second");
+    lead(first, 300, 10, _ -> 100);
+    lead(second, HOUR - 300, 10, _ -> 700);
+    assertThat(web(second, 35 * DAY).getSummaries(0).getAverage()).isEqualTo(700);
+
+    copy(first, second);
+    lead(second, 10, 10, _ -> 650);
+    assertThat(web(second, 35 * DAY).getSummaries(0).getAverage()).isEqualTo(650);
+
+    var joined = manager("joined");
+    for (var follower : List.of(first, joined)) {
+      assertThat(copy(second, follower)).isPositive();
+      assertThat(copy(second, follower) + copy(follower, second)).isZero();
+      for (var range : new int[] {HOUR, DAY, 35 * DAY}) {
+        assertThat(web(follower, range)).isEqualTo(web(second, range));
+      }
+    }
+  }
+
+  @Test
+  void damageMakesGapsButNoWrongNumbersAndACopyMendsIt() throws IOException {
+    var good = manager("good");
+    lead(good, 900, 10, time -> 100 + time % 900);
+    var expected = web(good, 900);
+    var gaps = 0L;
+    for (var seed = 0; seed < 24; seed++) {
+      var random = new Random(seed);
+      var running = manager("m" + seed);
+      copy(good, running);
+      for (var file : files("m" + seed)) {
+        var bytes = Files.readAllBytes(file);
+        var at = random.nextInt(bytes.length);
+        switch (random.nextInt(4)) {
+          case 0 -> bytes = Arrays.copyOf(bytes, at);
+          case 1 -> Arrays.fill(bytes, at, Math.min(bytes.length, at + 512), (byte) 0);
+          case 2 -> bytes = Files.readAllBytes(files("good").getLast());
+          default -> bytes[at] = (byte) ~bytes[at];
+        }
+        Files.write(file, bytes);
+      }
+      var damaged = seed % 2 == 0 ? running : manager("m" + seed);
+      var values = web(damaged, 900).getMemoryBytesList();
+      for (var i = 0; i < values.size(); i++) {
+        assertThat(values.get(i)).as("seed %d", seed).isIn(Measure.GAP, expected.getMemoryBytes(i));
+      }
+      gaps += values.stream().filter(value -> value < 0).count();
+      for (var round = 0; round < 2; round++) {
+        var _ = web(damaged, 900);
+        copy(good, damaged);
+      }
+      assertThat(web(damaged, 900)).as("seed %d", seed).isEqualTo(expected);
+    }
+    assertThat(gaps).isPositive();
+  }
+
+  @Test
+  void aClockThatJumpsAheadLosesNothingAndOneSetBackShowsThePresent() throws IOException {
+    var store = manager("m");
+    var follower = manager("follower");
+    lead(store, 1200, 10, _ -> 100);
+    now += 400 * DAY;
+    lead(store, 600, 10, _ -> 999);
+    now -= 400 * DAY + 600;
+    assertThat(web(store, 1200).getMemoryBytesList()).containsOnly(100.0);
+    copy(store, follower);
+
+    now -= 600;
+    lead(store, 600, 10, _ -> 300);
+    copy(store, follower);
+    for (var each : List.of(store, follower, manager("m"))) {
+      assertThat(web(each, 600).getMemoryBytesList()).containsOnly(300.0);
+      assertThat(web(each, 7 * DAY).getSummaries(0).getAverage()).isEqualTo(200);
+    }
+  }
+
+  @Test
+  void aFullDiskStopsTheHistoryAndThenTakesAllButItsHours() throws IOException {
+    var store = manager("m");
+    lead(store, HOUR, 60, _ -> 100);
+    room = UsageStore.Room.of(255 << 20, 1L << 40);
+    lead(store, 300, 10, _ -> 100);
+    assertThat(store.trouble()).endsWith("is nearly full");
+    assertThat(web(store, 300).getMemoryBytesList()).isEmpty();
+    assertThat(files("m")).hasSize(9);
+
+    room = UsageStore.Room.of(63 << 20, 1L << 40);
+    lead(store, 10, 10, _ -> 100);
+    assertThat(files("m")).singleElement().asString().contains("v1-3600s-");
+
+    room = UsageStore.Room.of(20 << 20, 128 << 20);
+    lead(store, 10, 10, _ -> 100);
+    assertThat(store.trouble()).isEmpty();
+
+    Files.writeString(root.resolve("file"), "no directory");
+    var blocked = manager("file");
+    lead(blocked, 10, 10, _ -> 100);
+    assertThat(blocked.trouble()).contains("file");
+  }
+
+  @Test
+  void servicesThatComeAndGoLeaveNoRowsInCoarseSteps() throws IOException {
+    var store = manager("m");
+    for (var i = 0; i < 6; i++) {
+      world.create(World.replicated("brief" + i, 0));
+      lead(store, 10, 10, _ -> 100);
+      world.removeService("brief" + i).work();
+    }
+    assertThat(
+            store.read(
+                Tier.MINUTE,
+                START,
+                now,
+                (record, source) -> record.rows(source, StepRecord.Keys.ALL).size()))
+        .as("the cluster, the node, web and the last one")
+        .containsExactly(4);
+  }
+
+  @Test
+  void valuesOfAllSizesSurviveTheFormat() throws IOException {
+    var random = new Random(1);
+    for (var i = 0; i < 200; i++) {
+      var values = random.doubles(Row.MEASURES, -13, 49).map(x -> Math.pow(2, x)).toArray();
+      var peaks = new double[] {0, Double.NaN, 1e-9, 1e30, 1, 2, 3, 4};
+      var bytes =
+          StepRecord.encode(
+              Tier.HOUR, 0, 1, List.of(new Row(random.nextLong(), 360, values, peaks)));
+      var row =
+          StepRecord.checked(bytes)
+              .rows((at, length) -> Arrays.copyOfRange(bytes, at, at + length), StepRecord.Keys.ALL)
+              .getFirst();
+      for (var j = 0; j < values.length; j++) {
+        assertThat(row.average()[j]).isCloseTo(values[j], withinPercentage(0.05));
+      }
+      assertThat(Arrays.toString(row.peak()))
+          .startsWith("[0.0, NaN, 0.0, 1.12")
+          .endsWith("E15, 1.0, 2.0, 3.0, 4.0]");
+      bytes[random.nextInt(bytes.length)] ^= (byte) (1 << random.nextInt(8));
+      assertThatThrownBy(() -> StepRecord.checked(bytes)).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void whatIsNotMeasuredIsAGapAndWhatDoesNotRunIsZero() {
+    var routed = World.replicated("routed", 1);
+    routed.addRoutesBuilder().setHost("shop.test");
+    var cluster = requireNonNull(world.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+    world.create(routed).create(inStack("idle", 0)).work().nodes("b");
+    var older = NodeStats.newBuilder();
+    older.getNodeBuilder().setMemoryBytes(5);
+    var reports = new HashMap<>(Map.of("b", older.build()));
+    assertThat(shown(reports, "web")).isEqualTo("- - - - - - - -");
+    assertThat(shown(reports, "idle")).isEqualTo("0 0 0 0 0 0 - -");
+    assertThat(Sample.of(world.state(), reports)).doesNotContainKey("a");
+
+    var newer = reports(100).values().iterator().next().toBuilder();
+    newer.getTasksBuilder(0).setReceivedBytesPerSecond(3).setSentBytesPerSecond(4);
+    newer.addTasksBuilder().setTaskId(world.slot("routed", 1).getId()).setMemoryBytes(1);
+    newer
+        .addServicesBuilder()
+        .setServiceId("routed")
+        .setSentBytesPerSecond(7)
+        .setRequestsPerSecond(8)
+        .setErrorsPerSecond(2);
+    reports.put("a", newer.build());
+    assertThat(shown(reports, "web")).isEqualTo("0 100 0 0 3 4 - -");
+    assertThat(shown(reports, "routed")).isEqualTo("0 1 0 0 0 7 8 2");
+    assertThat(shown(reports, "a")).isEqualTo("0 200 0 0 0 0 1 0");
+    assertThat(shown(reports, "cluster")).isEqualTo("0 205 0 0 0 0 - -");
+
+    older.addServicesBuilder().setServiceId("routed").setSentBytesPerSecond(2);
+    reports.put("b", older.build());
+    assertThat(shown(reports, "routed")).isEqualTo("0 1 0 0 0 9 - -");
+  }
+
+  private String shown(Map<String, NodeStats> reports, String id) {
+    return String.join(
+        " ",
+        Arrays.stream(Sample.of(world.state(), reports).getOrDefault(id, new double[0]))
+            .mapToObj(value -> Double.isNaN(value) ? "-" : Long.toString((long) value))
+            .toList());
+  }
+
+  @Test
+  void aDeployerReadsItsStacksAndTheMachinesButNoOtherService() throws Exception {
+    world.create(inStack("idle", 0)).create(World.replicated("foreign", 0)).work();
+    var store = manager("m");
+    lead(store, 20, 2, _ -> 100);
+    var service =
+        new UsageService(new InMemoryStore(), store, () -> Instant.ofEpochSecond(now + 2));
+    var deployer = Principal.newBuilder().setRole(UserRole.USER_ROLE_DEPLOYER);
+    var stranger = Sight.of(deployer.addStacks("other").build(), world.state());
+    var owner = Sight.of(deployer.addStacks("shop").build(), world.state());
+    var query = UsageQuery.newBuilder().setRangeSeconds(300);
+
+    assertThat(service.history(query.build(), Sight.all(world.state())).getRequestsList())
+        .endsWith(1.0);
+    var nodes = service.history(query.build(), owner);
+    assertThat(nodes.getMemoryBytesList()).endsWith(Measure.GAP, 200.0, 200.0);
+    assertThat(nodes.getRequestsList()).isEmpty();
+    var shop = query.setStack("shop").build();
+    assertThat(service.history(shop, owner).getMemoryBytesList()).endsWith(100.0);
+    assertThatThrownBy(() -> service.history(shop, stranger)).hasMessage("stack shop not found");
+    assertThatThrownBy(() -> service.history(query.setService("foreign").build(), owner))
+        .hasMessage("service foreign not found");
+  }
+}

@@ -21,6 +21,7 @@ import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.command.task.Stats;
 import dev.skein.cli.command.task.TaskInspection;
+import dev.skein.cli.command.task.Usage;
 import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
@@ -65,6 +66,7 @@ final class CommandTree {
             new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
             new Entry("stats", "Show what tasks use", Stats::everyTask),
             new Entry("top", "Show what nodes and services use", Stats::cluster),
+            new Entry("usage", "Show what services and nodes have used", Usage::command),
             new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
             new Entry("audit", "Show who changed what", AuditCommand::leaf),
             new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),

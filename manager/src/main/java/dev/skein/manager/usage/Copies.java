@@ -61,7 +61,7 @@ record Copies(UsageStore store) {
     return bytes;
   }
 
-  /// @return whether it is worth asking again at once
+  /// Stores the records, and returns whether it is worth asking again at once
   boolean take(UsageCopies answer, long now) {
     var stored = false;
     for (var record : answer.getRecordsList()) {

@@ -122,8 +122,9 @@ public final class StatsSampler {
 
   private static TaskStats task(String id, TaskUsage before, TaskUsage after, double seconds) {
     var stats = TaskStats.newBuilder();
-    if (before.links() instanceof TaskUsage.Links from
-        && after.links() instanceof TaskUsage.Links to) {
+    var from = before.links();
+    var to = after.links();
+    if (from != null && to != null) {
       stats
           .setReceivedBytesPerSecond(rate(from.receivedBytes(), to.receivedBytes(), seconds))
           .setSentBytesPerSecond(rate(from.sentBytes(), to.sentBytes(), seconds));

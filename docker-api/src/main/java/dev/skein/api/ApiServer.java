@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,6 +35,7 @@ public final class ApiServer implements AutoCloseable {
 
   private final Path socket;
   private final HttpServer http;
+  private final Supplier<HttpServer> forTokens;
 
   /// Separate, so that its clients reach no other route and take no connection from the API.
   private @Nullable HttpServer monitoring;
@@ -60,6 +62,7 @@ public final class ApiServer implements AutoCloseable {
     var table = RouteTable.of(config, control, node, monitor, clock, random);
     var router = new Router(new Entrance(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
+    forTokens = () -> new HttpServer(config.limits(), router, headers(config));
     try {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
@@ -85,6 +88,12 @@ public final class ApiServer implements AutoCloseable {
         "linux",
         "Server",
         "Skein/" + config.version() + " (linux)");
+  }
+
+  /// A server for the API port, whose clients take no connection from the socket. The caller makes
+  /// it listen, and closes it.
+  public HttpServer serverForTokens() {
+    return forTokens.get();
   }
 
   /// The TLS listener's address, with the actual port if 0 was given; null without TLS.

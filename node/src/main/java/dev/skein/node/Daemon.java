@@ -65,6 +65,7 @@ public final class Daemon implements AutoCloseable {
                 SystemClock.WALL,
                 random);
         workers.listening();
+        node.serve(api);
       } catch (IOException | RuntimeException e) {
         node.close();
         throw e;

@@ -1,9 +1,11 @@
 package dev.skein.node;
 
+import dev.skein.api.ApiServer;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.model.AuditLog;
 import dev.skein.node.address.AddressCheck;
 import dev.skein.node.address.AddressWatch;
+import dev.skein.node.api.ApiPort;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.DamagedNode;
 import dev.skein.node.identity.Identity;
@@ -55,6 +57,8 @@ final class NodeLifecycle implements AutoCloseable {
   private final Standalone standalone;
   private final NodeRequests requests;
   private final LifecycleThread thread = new LifecycleThread();
+  private final ApiPort apiPort;
+  private volatile @Nullable ApiServer api;
   private volatile @Nullable Member member;
   private volatile LocalNodeState state = LocalNodeState.LOCAL_NODE_STATE_INACTIVE;
   private volatile String error = "";
@@ -78,6 +82,9 @@ final class NodeLifecycle implements AutoCloseable {
     this.random = random;
     this.die = die;
     standalone = new Standalone(files, workers, random);
+    // The delay lets the answer to a change of the port leave through the former port.
+    apiPort =
+        new ApiPort(options.hostname(), () -> thread.later(RETRY.dividedBy(5), this::followApi));
     requests = new NodeRequests(this, thread, files, workers);
     monitor = new NodeMonitor(this, audit, options, version);
     Thread.ofVirtual()
@@ -95,6 +102,27 @@ final class NodeLifecycle implements AutoCloseable {
 
   NodeMonitor monitor() {
     return monitor;
+  }
+
+  ApiPort apiPort() {
+    return apiPort;
+  }
+
+  /// Lets the server's further listeners follow this node's role and the cluster's settings.
+  void serve(ApiServer server) {
+    api = server;
+    thread.execute(this::followApi);
+  }
+
+  private void followApi() {
+    var server = api;
+    var present = member;
+    var manager = present == null ? null : present.manager().running();
+    if (server == null || present == null || manager == null) {
+      apiPort.close();
+    } else {
+      apiPort.follow(server, manager.store(), present.record());
+    }
   }
 
   /// Restores this node's former membership.
@@ -258,6 +286,7 @@ final class NodeLifecycle implements AutoCloseable {
       }
       retryFollow(reason);
     }
+    followApi();
   }
 
   /// Shows why the node does not have its role yet, and tries again soon.
@@ -281,6 +310,7 @@ final class NodeLifecycle implements AutoCloseable {
   }
 
   private void followAddress() throws Exception {
+    followApi();
     var present = member;
     var moved = present == null ? null : present.checkAddresses();
     if (present == null || moved == null) {
@@ -350,9 +380,11 @@ final class NodeLifecycle implements AutoCloseable {
     member = started;
     state = LocalNodeState.LOCAL_NODE_STATE_ACTIVE;
     error = "";
+    followApi();
   }
 
   void deactivate() {
+    apiPort.close();
     workers.names().close();
     var present = member;
     member = null;

@@ -82,6 +82,16 @@ final class NodeRequests implements LocalNode {
     return store == null ? null : store.watch(changed);
   }
 
+  @Override
+  public List<String> apiNames() {
+    return node.apiPort().names();
+  }
+
+  @Override
+  public @Nullable String apiUrl() {
+    return node.apiPort().url();
+  }
+
   private @Nullable ClusterStore store() {
     var present = node.member();
     var manager = present == null ? null : present.manager().running();

@@ -23,8 +23,8 @@ public record ApiToken(String credential, String rootDigest, List<String> addres
   /// The subject of a manager's certificate. No route's certificate from the same root has it.
   public static final String MANAGER_SUBJECT = "CN=Skein manager";
 
-  /// The ALPN name with which a client asks for that certificate in place of the route's.
-  public static final String PROTOCOL = "skein-manager";
+  /// What a client names in its TLS hello, to get that certificate also through the API's route.
+  public static final String SERVER_NAME = "managers.skein.invalid";
 
   private static final Pattern FORM =
       Pattern.compile("(skein_[0-9a-z]{25}_[0-9a-f]{64})(?:\\.([\\w-]{48,8192}))?");

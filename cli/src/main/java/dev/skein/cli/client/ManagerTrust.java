@@ -7,7 +7,7 @@ import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import javax.net.ssl.X509TrustManager;
 
-/// Accepts only the managers of a token's cluster. Java checks the host's name afterwards.
+/// Accepts only the managers of a token's cluster, at any address.
 ///
 /// @param rootDigest as in [ApiToken]
 record ManagerTrust(String rootDigest) implements X509TrustManager {

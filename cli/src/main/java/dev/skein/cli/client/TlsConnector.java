@@ -18,8 +18,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
-/// Opens TLS 1.3 connections with the JDK's provider. The daemon's certificate must be signed by
-/// the given authority and name the host.
+/// Opens TLS 1.3 connections with the JDK's provider.
 final class TlsConnector {
   private TlsConnector() {}
 
@@ -31,13 +30,15 @@ final class TlsConnector {
     try {
       SSLContext context = SSLContext.getInstance("TLSv1.3");
       context.init(null, new TrustManager[] {new ManagerTrust(token.rootDigest())}, null);
-      return connect(endpoint, context, timeoutMs, ApiToken.PROTOCOL);
+      SSLParameters parameters = new SSLParameters();
+      parameters.setServerNames(List.of(new SNIHostName(ApiToken.SERVER_NAME)));
+      return connect(endpoint, context, parameters, timeoutMs);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }
   }
 
-  /// Connects with a client certificate.
+  /// Connects with a client certificate. The daemon's must be from the authority and name the host.
   static Socket connect(Endpoint.Tcp endpoint, TlsFiles files, int timeoutMs) throws IOException {
     SSLContext context;
     try {
@@ -47,11 +48,13 @@ final class TlsConnector {
     } catch (IOException | GeneralSecurityException e) {
       throw new IOException("cannot use the TLS files: " + e.getMessage(), e);
     }
-    return connect(endpoint, context, timeoutMs);
+    SSLParameters parameters = new SSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    return connect(endpoint, context, parameters, timeoutMs);
   }
 
   private static Socket connect(
-      Endpoint.Tcp endpoint, SSLContext context, int timeoutMs, String... protocols)
+      Endpoint.Tcp endpoint, SSLContext context, SSLParameters parameters, int timeoutMs)
       throws IOException {
     Socket plain = new Socket();
     try {
@@ -62,14 +65,7 @@ final class TlsConnector {
               context
                   .getSocketFactory()
                   .createSocket(plain, endpoint.host(), endpoint.port(), true);
-      SSLParameters parameters = socket.getSSLParameters();
-      parameters.setEndpointIdentificationAlgorithm("HTTPS");
       parameters.setProtocols(new String[] {"TLSv1.3"});
-      parameters.setApplicationProtocols(protocols);
-      if (endpoint.host().matches("[a-zA-Z]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?")) {
-        // Java sends only a name with a dot by itself, and a route may have none.
-        parameters.setServerNames(List.of(new SNIHostName(endpoint.host())));
-      }
       socket.setSSLParameters(parameters);
       socket.setSoTimeout(timeoutMs);
       socket.startHandshake();

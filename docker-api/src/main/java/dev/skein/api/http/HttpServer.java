@@ -26,9 +26,11 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.SniHandler;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
+import io.netty.util.Mapping;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
@@ -53,6 +55,7 @@ import org.slf4j.LoggerFactory;
 public final class HttpServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
   private static final long CLOSE_TIMEOUT_S = 5;
+  private static final int HELLO_BYTES_MAX = 32 << 10;
 
   /// Maximum simultaneous refusals; further connections are closed without an answer.
   private static final int REFUSALS_MAX = 256;
@@ -114,7 +117,17 @@ public final class HttpServer implements AutoCloseable {
   ///
   /// @throws IOException if the certificates or key are unusable, or the port is taken
   public InetSocketAddress listenTls(ApiConfig.Tls tls) throws IOException {
-    return listenTcp(tls.address(), sslContext(tls), Trust.ADMIN);
+    var context = sslContext(tls);
+    return listenTcp(tls.address(), _ -> context, Trust.ADMIN);
+  }
+
+  /// Listens over TLS for clients who must show a token.
+  ///
+  /// @param tls for the name in a client's hello, which may be null
+  /// @throws IOException if the port is taken
+  public void listenTls(InetSocketAddress address, Mapping<String, SslContext> tls)
+      throws IOException {
+    var _ = listenTcp(address, tls, Trust.NOBODY);
   }
 
   /// Listens without encryption or authentication, and returns the bound address.
@@ -125,7 +138,8 @@ public final class HttpServer implements AutoCloseable {
   }
 
   private InetSocketAddress listenTcp(
-      InetSocketAddress address, @Nullable SslContext tls, Trust trust) throws IOException {
+      InetSocketAddress address, @Nullable Mapping<String, SslContext> tls, Trust trust)
+      throws IOException {
     Class<? extends ServerChannel> type =
         epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
     return (InetSocketAddress) bind(type, address, tls, trust).localAddress();
@@ -148,7 +162,7 @@ public final class HttpServer implements AutoCloseable {
   private Channel bind(
       Class<? extends ServerChannel> type,
       SocketAddress address,
-      @Nullable SslContext tls,
+      @Nullable Mapping<String, SslContext> tls,
       Trust trust)
       throws IOException {
     var binding =
@@ -174,7 +188,7 @@ public final class HttpServer implements AutoCloseable {
     return binding.channel();
   }
 
-  private void accept(Channel connection, @Nullable SslContext tls) {
+  private void accept(Channel connection, @Nullable Mapping<String, SslContext> tls) {
     if (connectionCount.get() >= limits.maxConnections()) {
       refuse(connection, tls != null);
       return;
@@ -186,9 +200,7 @@ public final class HttpServer implements AutoCloseable {
     var deadline = new RequestDeadline(limits);
     var pipeline = connection.pipeline();
     if (tls != null) {
-      var handler = tls.newHandler(connection.alloc());
-      handler.setHandshakeTimeout(limits.requestTimeout().toMillis(), TimeUnit.MILLISECONDS);
-      pipeline.addLast(handler);
+      pipeline.addLast(new SniHandler(tls, HELLO_BYTES_MAX, limits.requestTimeout().toMillis()));
     }
     pipeline.addLast(
         deadline,

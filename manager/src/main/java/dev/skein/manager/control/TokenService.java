@@ -1,12 +1,19 @@
 package dev.skein.manager.control;
 
 import com.google.protobuf.Empty;
+import dev.skein.manager.admission.CreateRouteAuthority;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.TokenAdmission;
+import dev.skein.manager.fact.ClusterApi;
+import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.ApiToken;
 import dev.skein.model.Credential;
 import dev.skein.model.Principals;
+import dev.skein.model.Sha256;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.RemoveTokenRequest;
@@ -15,6 +22,7 @@ import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
+import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
 import java.security.SecureRandom;
 import java.time.InstantSource;
@@ -81,7 +89,21 @@ public final class TokenService extends TokensGrpc.TokensImplBase {
           if (token.hasExpiresAt()) {
             created.setExpiresAt(token.getExpiresAt());
           }
-          return created.setToken(credential.text()).build();
+          var isForApi = token.getKind() == TokenKind.TOKEN_KIND_API;
+          return created
+              .setToken(isForApi ? withDirections(credential) : credential.text())
+              .build();
         });
+  }
+
+  /// Adds what a client needs to find the managers and to recognise them.
+  private String withDirections(Credential credential)
+      throws Rejection, StatusException, InterruptedException {
+    if (!Lookup.cluster(store.state()).hasRouteAuthority()) {
+      var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
+    }
+    var root = Lookup.cluster(store.state()).getRouteAuthority().getCertificate();
+    var digest = Sha256.hex(Pem.decode(Pem.CERTIFICATE, root));
+    return new ApiToken(credential.text(), digest, ClusterApi.addresses(store.state())).text();
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.fact;
 
+import dev.skein.model.ApiToken;
 import dev.skein.model.Features;
 import dev.skein.model.RouteText;
 import dev.skein.model.Routes;
@@ -79,7 +80,8 @@ public final class ClusterRoutes {
 
   /// Another service that has the route, or serves its host with other TLS; null if there is none.
   public static @Nullable Obstacle rival(ClusterState state, String serviceId, Route route) {
-    if (route.getHost().equals(ClusterApi.settings(state).getRoute())) {
+    if (route.getHost().equals(ClusterApi.settings(state).getRoute())
+        || route.getHost().equals(ApiToken.SERVER_NAME)) {
       return new Obstacle(
           Service.getDefaultInstance(),
           "host %s is already in use by the cluster's api-route".formatted(route.getHost()));

@@ -8,6 +8,7 @@ import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.fact.CertificateStatus;
 import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.model.Features;
@@ -109,8 +110,7 @@ final class ClusterChecks {
   }
 
   private static List<Finding> routes(ClusterState state, Instant now) {
-    var routes = ClusterRoutes.all(state).stream().map(ClusterRoutes.Entry::route).toList();
-    var problems = RouteProblems.of(state, routes, now);
+    var problems = RouteProblems.of(state, RouteUses.all(state), now);
     if (problems.isEmpty()) {
       return List.of(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }

@@ -5,6 +5,7 @@ import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.ApiToken;
 import dev.skein.model.Defaults;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
@@ -141,6 +142,7 @@ final class MeshTable {
     var route = routes.getFirst().toBuilder().setTls(RouteTls.ROUTE_TLS_PASSTHROUGH);
     var port = route.getTargetPort();
     var mesh = MeshService.newBuilder().setServiceId(Routes.API_SERVICE).addRoutes(route);
+    mesh.addRoutes(route.setHost(ApiToken.SERVER_NAME));
     for (var manager : ClusterApi.managers(state)) {
       if (!reach(manager).isEmpty()) {
         mesh.addEndpointsBuilder()

@@ -162,7 +162,9 @@ class RouteDispatchTest {
     world.change(ChangeSets.update(manager.build()).toBuilder());
 
     assertThat(table(session).getRoutesList())
-        .containsExactly(RouteText.parse("skein.test:7443,tls=passthrough"));
+        .containsExactly(
+            RouteText.parse("skein.test:7443,tls=passthrough"),
+            RouteText.parse("managers.skein.invalid:7443,tls=passthrough"));
     assertThat(table(session).getEndpointsList())
         .extracting(each -> each.getAddr() + ":" + each.getPorts(0).getPublishedPort())
         .containsExactly(DispatchWorld.addressOf("n1") + ":7443");

@@ -168,8 +168,7 @@ class RealControlTest {
   }
 
   @Test
-  void aViewerGetsTheRoutesRootBeforeTheFirstRouteAndAlwaysTheSame() throws Exception {
-    api.node.role = UserRole.USER_ROLE_VIEWER;
+  void theRoutesRootIsMadeBeforeTheFirstRouteAndIsAlwaysTheSame() throws Exception {
     try (var client = api.connect()) {
       var root = client.get("/skein/v1/routes/ca").body();
       assertThat(root).contains("BEGIN CERTIFICATE").doesNotContain("PRIVATE KEY");
@@ -178,7 +177,6 @@ class RealControlTest {
       assertThat(store.state().index()).isEqualTo(index);
       assertThat(client.get("/skein/v1/routes").body().strip()).isEqualTo("{\"Routes\":[]}");
     }
-    api.node.role = UserRole.USER_ROLE_ADMIN;
   }
 
   @Test

@@ -1,5 +1,6 @@
 package dev.skein.api.operation;
 
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.UserRole;
 
 /// What an operation reveals or changes, and so which role it needs.
@@ -7,10 +8,10 @@ public enum Access {
   /// Shows only that the daemon runs, and how well.
   OPEN(UserRole.USER_ROLE_UNSPECIFIED),
 
-  /// Shows names and states, but no secret, token or value of a variable.
+  /// Shows objects as the leader narrows them: to a viewer without any secret or value.
   VIEW(UserRole.USER_ROLE_VIEWER),
 
-  /// Shows what applications are given or print: variables, commands, configs and logs.
+  /// Shows what applications print.
   INSPECT(UserRole.USER_ROLE_DEPLOYER),
 
   /// Changes or enters what a stack consists of: services, networks, configs and secrets.
@@ -27,5 +28,10 @@ public enum Access {
 
   Access(UserRole role) {
     this.role = role;
+  }
+
+  /// Whether the caller whom this thread serves has this access.
+  public boolean isGranted() {
+    return Principals.has(Principals.CURRENT.get(), role);
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.api.route;
 
-import static dev.skein.api.operation.Access.INSPECT;
 import static dev.skein.api.operation.Access.OPEN;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
@@ -100,8 +99,8 @@ public final class RouteTable {
     table.addAll(registry.operations());
     table.addAll(new ViewRoutes(client).operations());
     table.addAll(new ChangeRoutes(client, registry).operations());
-    table.addAll(new ConfigRoutes(client, Kinds.CONFIG, INSPECT).operations());
-    table.addAll(new ConfigRoutes(client, Kinds.SECRET, VIEW).operations());
+    table.addAll(new ConfigRoutes(client, Kinds.CONFIG).operations());
+    table.addAll(new ConfigRoutes(client, Kinds.SECRET).operations());
     table.addAll(new ContainerRoutes(containers, node, tasks, host, names, clock).operations());
     table.addAll(new ArchiveRoutes(containers).operations());
     table.addAll(inventory.operations());
@@ -109,7 +108,7 @@ public final class RouteTable {
     table.addAll(new EventRoutes(client, node, clock).operations());
     table.addAll(new StatsRoutes(client).operations());
     table.addAll(new VolumeRoutes(node).operations());
-    table.addAll(new MonitorRoutes(monitor).operations());
+    table.addAll(new MonitorRoutes(monitor).operations(VIEW));
     table.addAll(new AuditRoutes(monitor).operations());
     var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
     table.addAll(new LabRoutes(lab, node, monitor, gateway::principal).operations());

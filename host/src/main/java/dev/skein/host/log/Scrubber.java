@@ -35,6 +35,11 @@ public final class Scrubber {
     SEPARATORS.splitAsStream(value).map(String::strip).forEach(this::learnPieces);
   }
 
+  /// Forgets what is part of a text that is no secret.
+  public void forget(String known) {
+    pieces.removeIf(known::contains);
+  }
+
   private void learnPieces(String value) {
     if (value.length() < PIECE_MIN) {
       return;

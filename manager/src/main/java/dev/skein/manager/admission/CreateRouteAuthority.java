@@ -25,9 +25,9 @@ public record CreateRouteAuthority(Instant now) implements Mutation.WithRules {
         ChangeSets.update(cluster.toBuilder().setRouteAuthority(authority).build()));
   }
 
-  /// Whoever may see the root may ask for it first.
+  /// Whoever may add a route may ask for the root first.
   @Override
   public UserRole role() {
-    return UserRole.USER_ROLE_VIEWER;
+    return UserRole.USER_ROLE_DEPLOYER;
   }
 }

@@ -17,6 +17,7 @@ import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.query.stats.StatsView;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.manager.stack.StackRequests;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.proto.v1.ControlGrpc;
@@ -159,9 +160,13 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   // ---- Reading
 
+  private Sight sight() throws StatusException, InterruptedException {
+    return Sight.current(Answer.await(store.read()));
+  }
+
   @Override
   public void get(GetRequest request, StreamObserver<GetResponse> observer) {
-    Answer.to(observer, () -> new ObjectView(Answer.await(store.read()), peers).get(request));
+    Answer.to(observer, () -> new ObjectView(sight(), peers).get(request));
   }
 
   @Override
@@ -170,12 +175,14 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var state = Answer.await(store.read());
-          var service = Lookup.service(state, request.getRef());
+          var sight = sight();
+          var service = Lookup.service(sight, request.getRef());
           var now = clock.instant();
-          return ServiceExplanation.of(state, service, now).toBuilder()
-              .addAllSentences(RouteProblems.sentences(state, service, now))
-              .build();
+          return sight.redacted(
+              service,
+              ServiceExplanation.of(sight.state(), service, now).toBuilder()
+                  .addAllSentences(RouteProblems.sentences(sight.state(), service, now))
+                  .build());
         });
   }
 
@@ -185,16 +192,16 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var state = Answer.await(store.read());
-          return Convergence.of(
-              state, Lookup.service(state, request.getRef()), request, clock.instant());
+          var sight = sight();
+          var service = Lookup.service(sight, request.getRef());
+          return sight.redacted(
+              service, Convergence.of(sight.state(), service, request, clock.instant()));
         });
   }
 
   @Override
   public void list(ListRequest request, StreamObserver<ListResponse> observer) {
-    stream(
-        observer, stream -> Listing.send(Answer.await(store.read()), request, peers, stream::send));
+    stream(observer, stream -> Listing.send(sight(), request, peers, stream::send));
   }
 
   @Override
@@ -205,8 +212,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private void sendEvents(EventsRequest request, ServerStream<Event> stream)
       throws StatusException, InterruptedException {
     var filter = new EventFilter(request);
+    var sight = sight();
     // Without a start, the stream begins after the latest committed entry.
-    var cursor = cursor(request, Answer.await(store.read()).index());
+    var cursor = cursor(request, sight.state().index());
     var told = 0L;
     while (!stream.isCancelled()) {
       if (events.isClosed()) {
@@ -224,8 +232,9 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
         return;
       }
       for (var event : batch) {
-        if (filter.includes(event)) {
-          stream.send(event);
+        var shown = sight.shown(event);
+        if (shown != null && filter.includes(shown)) {
+          stream.send(shown);
         }
       }
     }
@@ -248,11 +257,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          var state = Answer.await(store.read());
-          var view = new StatsView(state, stats.fresh());
+          var sight = sight();
+          var view = new StatsView(sight, stats.fresh());
           return switch (request.getKind()) {
-            case OBJECT_KIND_NODE -> view.of(Lookup.node(state, request.getRef()));
-            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(state, request.getRef()));
+            case OBJECT_KIND_NODE -> view.of(Lookup.node(sight.state(), request.getRef()));
+            case OBJECT_KIND_SERVICE -> view.of(Lookup.service(sight, request.getRef()));
             case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
             default ->
                 throw Rejection.invalid(
@@ -454,18 +463,17 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void listStacks(ListStacksRequest request, StreamObserver<StackList> observer) {
-    Answer.to(observer, () -> StackViews.list(Answer.await(store.read())));
+    Answer.to(observer, () -> StackViews.list(sight()));
   }
 
   @Override
   public void getStackStatus(StackRequest request, StreamObserver<StackStatus> observer) {
-    Answer.to(
-        observer, () -> StackViews.status(Answer.await(store.read()), request, clock.instant()));
+    Answer.to(observer, () -> StackViews.status(sight(), request, clock.instant()));
   }
 
   @Override
   public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
-    Answer.to(observer, () -> StackViews.history(Answer.await(store.read()), request.getName()));
+    Answer.to(observer, () -> StackViews.history(sight(), request.getName()));
   }
 
   // ---- Routes
@@ -475,7 +483,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     stream(
         observer,
         stream -> {
-          for (var page : RouteListing.pages(Answer.await(store.read()), clock.instant())) {
+          for (var page : RouteListing.pages(sight(), clock.instant())) {
             stream.send(page);
           }
         });
@@ -486,7 +494,13 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     Answer.to(
         observer,
         () -> {
-          if (!Lookup.cluster(Answer.await(store.read())).hasRouteAuthority()) {
+          var sight = sight();
+          if (!Lookup.cluster(sight.state()).hasRouteAuthority()) {
+            if (!sight.seesValues()) {
+              throw Rejection.notFound(
+                  "the cluster has no authority for routes yet: the first route that needs it"
+                      + " creates it");
+            }
             var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
           }
           var authority = Lookup.cluster(store.state()).getRouteAuthority();

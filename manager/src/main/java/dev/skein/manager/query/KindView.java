@@ -2,9 +2,9 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Filter;
-import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
@@ -27,11 +27,15 @@ record KindView<M extends Message>(
   private static final List<KindView<?>> ENTRIES =
       List.of(
           new KindView<>(
-              Kinds.NODE, Lookup::node, ObjectFilter::nodes, ObjectView::node, Events::node),
+              Kinds.NODE,
+              (sight, ref) -> Lookup.node(sight.state(), ref),
+              (sight, filters) -> ObjectFilter.nodes(sight.state(), filters),
+              ObjectView::node,
+              Events::node),
           new KindView<>(
               Kinds.SERVICE,
               Lookup::service,
-              ObjectFilter::services,
+              (sight, filters) -> ObjectFilter.services(sight.state(), filters),
               (_, service) -> ObjectView.service(service),
               Events::service),
           new KindView<>(
@@ -39,14 +43,15 @@ record KindView<M extends Message>(
           new KindView<>(
               Kinds.NETWORK,
               Lookup::network,
-              ObjectFilter::networks,
+              (sight, filters) -> ObjectFilter.networks(sight.state(), filters),
               (_, network) -> network,
               Events::network),
           new KindView<>(
               Kinds.CLUSTER,
-              (state, _) -> Lookup.cluster(state),
-              (state, _) ->
-                  new ObjectFilter.Choice<>(state.objects(Kinds.CLUSTER).values(), _ -> true),
+              (sight, _) -> Lookup.cluster(sight.state()),
+              (sight, _) ->
+                  new ObjectFilter.Choice<>(
+                      sight.state().objects(Kinds.CLUSTER).values(), _ -> true),
               (_, cluster) -> ObjectView.cluster(cluster),
               Events::named),
           plain(
@@ -61,12 +66,12 @@ record KindView<M extends Message>(
 
   @FunctionalInterface
   interface Finder<M> {
-    M find(ClusterState state, String ref) throws Rejection;
+    M find(Sight sight, String ref) throws Rejection;
   }
 
   @FunctionalInterface
   interface Chooser<M> {
-    ObjectFilter.Choice<M> choose(ClusterState state, List<Filter> filters) throws Rejection;
+    ObjectFilter.Choice<M> choose(Sight sight, List<Filter> filters) throws Rejection;
   }
 
   @FunctionalInterface
@@ -90,8 +95,8 @@ record KindView<M extends Message>(
       Kind<M> kind, BiFunction<ObjectView, M, M> shown, Announcer<M> announcer) {
     return new KindView<>(
         kind,
-        (state, ref) -> Lookup.object(state, kind, ref),
-        (state, filters) -> ObjectFilter.of(kind, state, filters),
+        (sight, ref) -> Lookup.object(sight, kind, ref),
+        (sight, filters) -> ObjectFilter.of(kind, sight.state(), filters),
         shown,
         announcer);
   }

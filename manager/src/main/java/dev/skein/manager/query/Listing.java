@@ -4,12 +4,12 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.util.List;
@@ -29,16 +29,16 @@ public final class Listing {
     void send(ListResponse page) throws InterruptedException;
   }
 
-  private final ClusterState state;
+  private final Sight sight;
   private final ObjectView view;
   private final Pages pages;
   private ListResponse.Builder page;
   private int pageBytes;
   private boolean sent;
 
-  private Listing(ClusterState state, Supplier<List<PeerStatus>> peers, Pages pages) {
-    this.state = state;
-    this.view = new ObjectView(state, peers);
+  private Listing(Sight sight, Supplier<List<PeerStatus>> peers, Pages pages) {
+    this.sight = sight;
+    this.view = new ObjectView(sight, peers);
     this.pages = pages;
     this.page = newPage();
   }
@@ -47,22 +47,25 @@ public final class Listing {
   ///
   /// @throws Rejection for an invalid kind or filter
   public static void send(
-      ClusterState state, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
+      Sight sight, ListRequest request, Supplier<List<PeerStatus>> peers, Pages pages)
       throws Rejection, InterruptedException {
     var kind = Kinds.of(request.getKindValue());
     if (kind == null) {
       throw invalid("cannot list objects of kind %d", request.getKindValue());
     }
-    var listing = new Listing(state, peers, pages);
+    var listing = new Listing(sight, peers, pages);
     listing.list(KindView.of(kind), request);
     listing.flush(true);
   }
 
   private <M extends Message> void list(KindView<M> kind, ListRequest request)
       throws Rejection, InterruptedException {
-    var choice = kind.chooser().choose(state, request.getFiltersList());
+    if (!kind.kind().equals(Kinds.NODE)) {
+      refuseGuesses(request);
+    }
+    var choice = kind.chooser().choose(sight, request.getFiltersList());
     for (var object : choice.candidates()) {
-      if (!choice.chosen().test(object)) {
+      if (!sight.sees(kind.kind(), object) || !choice.chosen().test(object)) {
         continue;
       }
       if (object instanceof Task task) {
@@ -72,7 +75,21 @@ public final class Listing {
       } else if (object instanceof Service service && request.getWithStatus()) {
         page.addServiceStatuses(view.status(service));
       }
-      add(kind.kind().wrap(kind.shown().apply(view, object)));
+      add(view.shown(kind, object));
+    }
+  }
+
+  /// A filter must not tell whether a hidden value was guessed.
+  private void refuseGuesses(ListRequest request) throws Rejection {
+    for (var filter : request.getFiltersList()) {
+      for (var value : filter.getValuesList()) {
+        var parts = value.split("=", 2);
+        if (filter.getName().equals("label") && parts.length == 2 && !sight.seesLabel(parts[0])) {
+          throw invalid(
+              "viewers can't filter by the value of the label %s: filter by its name alone",
+              parts[0]);
+        }
+      }
     }
   }
 
@@ -95,6 +112,6 @@ public final class Listing {
   }
 
   private ListResponse.Builder newPage() {
-    return ListResponse.newBuilder().setIndex(state.index());
+    return ListResponse.newBuilder().setIndex(sight.state().index());
   }
 }

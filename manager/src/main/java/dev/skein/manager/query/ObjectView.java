@@ -7,6 +7,7 @@ import dev.skein.manager.fact.cron.CronSchedule;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.Times;
@@ -23,11 +24,13 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskDetail;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Revisions;
 import dev.skein.state.ratis.PeerStatus;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -35,14 +38,23 @@ import org.jspecify.annotations.Nullable;
 
 /// Shows stored objects to readers: adds computed fields and removes secrets. Made for one request.
 public final class ObjectView {
+  private final Sight sight;
   private final ClusterState state;
+  // Most tasks share their specs.
+  private final IdentityHashMap<TaskSpec, TaskSpec> specs = new IdentityHashMap<>();
   private final Supplier<List<PeerStatus>> peers;
   private final WaitReasons waitReasons;
 
   /// @param peers asked only for a manager's node
   public ObjectView(ClusterState state, Supplier<List<PeerStatus>> peers) {
+    this(Sight.all(state), peers);
+  }
+
+  /// For a caller who may not see everything.
+  public ObjectView(Sight sight, Supplier<List<PeerStatus>> peers) {
+    this.sight = sight;
     this.peers = peers;
-    this.state = state;
+    this.state = sight.state();
     this.waitReasons = new WaitReasons(state);
   }
 
@@ -56,14 +68,26 @@ public final class ObjectView {
   }
 
   private <M extends Message> GetResponse get(KindView<M> kind, String ref) throws Rejection {
-    var object = kind.finder().find(state, ref);
+    var object = kind.finder().find(sight, ref);
+    if (!sight.sees(kind.kind(), object)) {
+      throw Rejection.notFound("%s %s not found", kind.kind(), ref);
+    }
     var response = GetResponse.newBuilder().setIndex(state.index());
     if (object instanceof Task task) {
       response.setTaskDetail(detail(task));
     } else if (object instanceof Network network) {
-      response.setNetworkDetail(NetworkMembers.detail(state, network.getId()));
+      response.setNetworkDetail(NetworkMembers.detail(state, network.getId(), this::seesMember));
     }
-    return response.setObject(kind.kind().wrap(kind.shown().apply(this, object))).build();
+    return response.setObject(shown(kind, object)).build();
+  }
+
+  <M extends Message> dev.skein.proto.v1.Object shown(KindView<M> kind, M object) {
+    return kind.kind().wrap(sight.redacted(kind.shown().apply(this, object)));
+  }
+
+  /// One-off containers belong to no service, and are for admins.
+  private boolean seesMember(String serviceId) {
+    return sight.isAdmin() || sight.sees(state.service(serviceId));
   }
 
   /// Adds the manager's leadership and reachability, as the leader sees them.
@@ -154,15 +178,18 @@ public final class ObjectView {
       return TaskDetail.getDefaultInstance();
     }
     var revision = Revisions.find(service, task.getSpecVersion());
+    var spec = revision == null ? service.getSpec().getTaskTemplate() : revision.getTask();
     var networks = state.objects(Kinds.NETWORK);
     return TaskDetail.newBuilder()
         .addAllNetworks(
             task.getAttachmentsList().stream()
                 .map(each -> networks.get(each.getNetworkId()))
                 .filter(Objects::nonNull)
+                .filter(network -> sight.sees(Kinds.NETWORK, network))
+                .map(sight::redacted)
                 .toList())
         .setServiceName(service.getSpec().getName())
-        .setSpec(revision == null ? service.getSpec().getTaskTemplate() : revision.getTask())
+        .setSpec(specs.computeIfAbsent(spec, sight::redacted))
         .build();
   }
 

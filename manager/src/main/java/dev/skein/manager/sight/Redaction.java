@@ -7,6 +7,7 @@ import com.google.protobuf.Message;
 import dev.skein.host.log.Scrubber;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.state.Kinds;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -124,17 +125,37 @@ public final class Redaction {
           DeviceMapping path_on_host path_in_container cgroup_permissions
           DnsConfig nameservers search options
           EngineDescription labels
+          ExplainServiceResponse service_id service_name
           ImageOptions subpath
           IpamConfig auxiliary_addresses
           MountSpec consistency
           NamedGenericResource kind value
           NetworkSpec options
+          NodeRefusal node_id node_name filter reason
           NodeSpec labels
+          RevisionSummary user
+          RootCa certificate
+          RoutingConfig node_label
           SeccompOptions mode
+          SlotExplanation slot task_id node_id
+          StackStatus name failed_task_id
           Templating name
           TlsInfo trust_root cert_issuer_subject cert_issuer_public_key
           TmpfsOption elements
           VolumeOptions subpath
+          """);
+
+  /// The sentences in answers to viewers.
+  private static final Set<String> SENTENCES =
+      fields(
+          SCRUBBED,
+          """
+          ExplainServiceResponse sentences
+          RevisionSummary message
+          ServiceConvergence message
+          SlotExplanation sentence
+          SlotProgress problem
+          StackStatus message
           """);
 
   /// Labels often hold hashes of passwords, so viewers see only the values of these.
@@ -149,6 +170,7 @@ public final class Redaction {
 
   private final Scrubber scrubber = new Scrubber();
 
+  private final Set<String> serviceNames = new HashSet<>();
   private final boolean forViewers;
 
   /// For support bundles.
@@ -161,6 +183,8 @@ public final class Redaction {
   Redaction(Iterable<? extends Message> known, boolean forViewers) {
     this.forViewers = forViewers;
     known.forEach(object -> learn(object, ""));
+    // A program is often called as its service is.
+    serviceNames.forEach(scrubber::forget);
   }
 
   private static Set<String> fields(Set<String> others, String table) {
@@ -203,6 +227,8 @@ public final class Redaction {
           message.getAllFields().forEach((inner, each) -> learn(each, inner.getFullName()));
       case ByteString bytes when !isShown(field) ->
           learn(bytes.substring(0, Math.min(bytes.size(), LEARNT_MAX)).toStringUtf8(), "");
+      case String name when forViewers && field.equals("skein.v1.ServiceSpec.name") ->
+          serviceNames.add(name);
       case String text when !isShown(field) && !SCRUBBED.contains(field) -> {
         var from = nameLength(text, field);
         scrubber.learn(text.substring(from, Math.min(text.length(), from + LEARNT_MAX)));
@@ -246,7 +272,7 @@ public final class Redaction {
       case Message message -> apply(message);
       case ByteString bytes -> isShown(field) ? bytes : ByteString.EMPTY;
       case String text when isShown(field) -> text;
-      case String text when SCRUBBED.contains(field) -> sentence(text);
+      case String text when SENTENCES.contains(field) -> sentence(text);
       case String text -> text.substring(0, nameLength(text, field)) + placeholder();
       default -> value;
     };

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RootCa;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Share;
 import dev.skein.proto.v1.ShareKind;
@@ -164,10 +165,25 @@ public final class Sight {
     if (message instanceof Node node && !isAdmin()) {
       return (M) redaction(node).apply(withoutForeign(node));
     }
+    if (message instanceof Image image && !seesAll()) {
+      var tags = image.getTagsList().stream().filter(this::seesTag).toList();
+      return (M) redacted(image, image.toBuilder().clearTags().addAllTags(tags).build());
+    }
     if (message instanceof Cluster cluster && !isAdmin()) {
       return (M) redaction(cluster).apply(outline(cluster));
     }
-    return seesValues() ? message : (M) redaction(message).apply(message);
+    return redacted(message, message);
+  }
+
+  /// An answer about a service, task or stack, whose sentences may quote that object's values.
+  @SuppressWarnings("unchecked") // A copy is of the same type.
+  public <M extends Message> M redacted(Message about, M answer) {
+    return seesValues() ? answer : (M) redaction(about).apply(answer);
+  }
+
+  /// Whether the caller may read, and so search for, the value of a label of what is no node.
+  public boolean seesLabel(String name) {
+    return seesValues() || Redaction.isShownLabel(name);
   }
 
   /// A difference between two specs, without the values that [#redacted] hides in them.
@@ -213,7 +229,7 @@ public final class Sight {
     return shown.build();
   }
 
-  /// The cluster's settings are for admins, except for those that concern services.
+  /// Without the cluster's tokens, keys, backups, upgrades and moves.
   private static Cluster outline(Cluster cluster) {
     return Cluster.newBuilder()
         .setId(cluster.getId())
@@ -221,6 +237,7 @@ public final class Sight {
         .setCreatedAt(cluster.getCreatedAt())
         .setUpdatedAt(cluster.getUpdatedAt())
         .setSpec(cluster.getSpec().toBuilder().clearBackup().clearLabels())
+        .setRootCa(RootCa.newBuilder().setCertificate(cluster.getRootCa().getCertificate()))
         .addAllDefaultAddrPool(cluster.getDefaultAddrPoolList())
         .setSubnetSize(cluster.getSubnetSize())
         .setDataPathPort(cluster.getDataPathPort())

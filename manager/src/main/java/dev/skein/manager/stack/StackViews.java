@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackHistory;
@@ -19,6 +20,32 @@ import java.util.function.Function;
 /// Answers questions about stacks, including those that only Docker's client has deployed. Pure.
 public final class StackViews {
   private StackViews() {}
+
+  /// The stacks that the caller sees.
+  public static StackList list(Sight sight) {
+    var seen =
+        list(sight.state()).getStacksList().stream()
+            .filter(each -> sight.seesStack(each.getName()));
+    return StackList.newBuilder().addAllStacks(seen.toList()).build();
+  }
+
+  /// As the caller may read it.
+  public static StackStatus status(Sight sight, StackRequest request, Instant now)
+      throws Rejection {
+    return sight.redacted(stack(sight, request.getName()), status(sight.state(), request, now));
+  }
+
+  /// As the caller may read it.
+  public static StackHistory history(Sight sight, String name) throws Rejection {
+    return sight.redacted(stack(sight, name), history(sight.state(), name));
+  }
+
+  private static Stack stack(Sight sight, String name) throws Rejection {
+    if (!sight.seesStack(name)) {
+      throw Rejection.notFound("stack %s not found", name);
+    }
+    return stack(sight.state(), name);
+  }
 
   public static StackList list(ClusterState state) {
     var stacks = new TreeMap<String, StackSummary.Builder>();

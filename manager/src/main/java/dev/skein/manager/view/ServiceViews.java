@@ -236,7 +236,7 @@ record ServiceViews(Survey survey) {
 
   List<RouteSummary> routes(List<Service> services) {
     var ids = services.stream().map(Service::getId).toList();
-    return RouteListing.pages(survey.state, survey.now).stream()
+    return RouteListing.pages(survey.sight, survey.now).stream()
         .flatMap(page -> page.getRoutesList().stream())
         .filter(route -> ids.contains(route.getServiceId()))
         .limit(ROUTES_MAX)

@@ -342,7 +342,9 @@ class NetworkTest {
     service(replicated("db", 0).addAliases("postgres"), "front", "back");
     for (var network : networks) {
       assertThat(
-              NetworkMembers.detail(world.state(), network.getId()).getServices(0).getNamesList())
+              NetworkMembers.detail(world.state(), network.getId(), _ -> true)
+                  .getServices(0)
+                  .getNamesList())
           .containsExactly("db", "postgres");
     }
   }

@@ -21,13 +21,12 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.LabelRoutes;
-import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.ObjectKind;
+import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
 import dev.skein.proto.v1.StackService;
@@ -150,11 +149,12 @@ final class StackDeploy {
 
   private static void printUrls(CommandContext context, String stack) {
     try (var client = context.client()) {
-      var cluster = new TypedClient(client).get("/swarm", Cluster.getDefaultInstance());
+      var routes = new TypedClient(client).get("/skein/v1/routes", RouteList.getDefaultInstance());
       for (var service : Stacks.services(client, stack)) {
-        for (var route : service.getSpec().getRoutesList()) {
-          var url = Routes.url(cluster.getSpec().getRouting(), route);
-          context.announce(service.getSpec().getName() + " is at " + url);
+        for (var route : routes.getRoutesList()) {
+          if (route.getServiceId().equals(service.getId())) {
+            context.announce(route.getServiceName() + " is at " + route.getUrl());
+          }
         }
       }
     } catch (IOException e) {

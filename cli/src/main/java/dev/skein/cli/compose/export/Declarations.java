@@ -168,7 +168,7 @@ final class Declarations {
   /// The API does not tell who chose a subnet, so one that looks like the cluster's choice counts
   /// as that.
   private boolean isAllocated(Fields subnet) throws IOException {
-    var swarm = fetch("/swarm");
+    var swarm = fetch("/info").at("Swarm").at("Cluster");
     var pools = swarm.texts("DefaultAddrPool");
     var size = swarm.number("SubnetSize");
     var range = Cidr.parse(subnet.peek("Subnet"));

@@ -29,7 +29,7 @@ class ExportTest {
 
   @BeforeEach
   void start() throws IOException {
-    cli = new CommandLineFixture().on("GET /swarm", "{}");
+    cli = new CommandLineFixture().on("GET /info", "{}");
     List.of("networks", "secrets", "configs").forEach(kind -> cli.on("GET /" + kind + "?", "[]"));
   }
 

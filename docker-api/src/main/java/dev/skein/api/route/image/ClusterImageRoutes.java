@@ -18,14 +18,12 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.proto.v1.StoredImageList;
-import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import io.grpc.StatusException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
 
@@ -70,12 +68,10 @@ public record ClusterImageRoutes(ClusterImages images) {
   private StoredImageList list(ApiRequest<?> request) throws StatusException, InterruptedException {
     var state = images.latest();
     var name = request.query("name");
-    var found =
-        name == null
-            ? state.objects(Kinds.IMAGE).values().stream()
-            : Stream.ofNullable(StoredImages.find(state, name));
+    var named = name == null ? null : StoredImages.find(state, name);
     var list = StoredImageList.newBuilder();
-    found
+    images.seen(state).stream()
+        .filter(image -> name == null || (named != null && named.getId().equals(image.getId())))
         .sorted(Comparator.comparing(Image::getCreatedAt, Times::compare).reversed())
         .forEach(image -> list.addImages(ClusterImages.view(state, image)));
     return list.build();

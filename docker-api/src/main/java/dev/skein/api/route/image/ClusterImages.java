@@ -5,6 +5,7 @@ import static dev.skein.api.http.ApiException.badRequest;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
+import dev.skein.api.operation.Access;
 import dev.skein.host.file.BlobStore;
 import dev.skein.model.Features;
 import dev.skein.model.ImageFilter;
@@ -21,6 +22,7 @@ import dev.skein.proto.v1.ImageInfo;
 import dev.skein.proto.v1.ImageRef;
 import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.StateIndexRequest;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.state.ClusterState;
@@ -102,6 +104,15 @@ public final class ClusterImages {
   ClusterState latest() throws StatusException, InterruptedException {
     requireManager();
     return reach(control.images().getIndex(StateIndexRequest.getDefaultInstance()).getIndex());
+  }
+
+  /// The state's images for an admin; for others, those that the leader shows them.
+  Collection<Image> seen(ClusterState state) throws StatusException, InterruptedException {
+    return Access.ADMIN.isGranted()
+        ? state.objects(Kinds.IMAGE).values()
+        : control.list(ObjectKind.OBJECT_KIND_IMAGE, List.of(), false).getObjectsList().stream()
+            .map(Kinds.IMAGE::in)
+            .toList();
   }
 
   /// [#latest], or without a leader the [#replica].

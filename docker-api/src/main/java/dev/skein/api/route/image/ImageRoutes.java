@@ -28,7 +28,6 @@ import dev.skein.proto.v1.ImageRemoval;
 import dev.skein.proto.v1.ImagesGrpc;
 import dev.skein.proto.v1.PullLine;
 import dev.skein.proto.v1.RegistryRequest;
-import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import io.grpc.Channel;
 import io.grpc.Status;
@@ -109,9 +108,10 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
     return image.toBuilder().setParentId("").setVirtualSize(image.getSize()).build();
   }
 
-  private List<ImageInfo> list(ApiRequest<?> request) throws StatusException {
-    var stored = cluster.replica().objects(Kinds.IMAGE).values();
-    if (stored.isEmpty()) {
+  /// Only admins see the node's own images.
+  private List<ImageInfo> list(ApiRequest<?> request) throws StatusException, InterruptedException {
+    var stored = cluster.seen(cluster.replica());
+    if (stored.isEmpty() && ADMIN.isGranted()) {
       return summaries(node.requireLocal(), query(request));
     }
     var all = new LinkedHashMap<String, ImageInfo>();
@@ -121,7 +121,11 @@ public record ImageRoutes(LocalNode node, ClusterImages cluster, InstantSource c
       all.put(info.getId(), info);
       taken.addAll(info.getRepoTagsList());
     }
-    for (var local : summaries(node.requireLocal(), ImageQuery.getDefaultInstance())) {
+    List<ImageInfo> ofNode =
+        ADMIN.isGranted()
+            ? summaries(node.requireLocal(), ImageQuery.getDefaultInstance())
+            : List.of();
+    for (var local : ofNode) {
       var tags = local.getRepoTagsList().stream().filter(tag -> !taken.contains(tag)).toList();
       var own = local.toBuilder().clearRepoTags().addAllRepoTags(tags).build();
       all.merge(own.getId(), own, (known, _) -> merged(own, known));

@@ -114,8 +114,9 @@ public record NetworkRoutes(
                 });
   }
 
+  /// They belong to the node, so only admins see them.
   private List<NetworkDelta> bridges() throws StatusException {
-    return node.local() == null
+    return node.local() == null || !ADMIN.isGranted()
         ? List.of()
         : containers.call().listNetworks(Empty.getDefaultInstance()).getNetworksList();
   }
@@ -130,7 +131,7 @@ public record NetworkRoutes(
     var predefined =
         Networks.LOCAL.stream().map(each -> NetworkDelta.newBuilder().setNetwork(each).build());
     var local = node.local();
-    if (local == null) {
+    if (local == null || !ADMIN.isGranted()) {
       return predefined;
     }
     var joined =

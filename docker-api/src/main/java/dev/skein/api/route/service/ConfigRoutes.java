@@ -1,10 +1,10 @@
 package dev.skein.api.route.service;
 
 import static dev.skein.api.operation.Access.DEPLOY;
+import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.operation.Access;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
@@ -21,19 +21,17 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// `/configs` or `/secrets`: small files stored for services.
-///
-/// @param reading a config is shown with its data, a secret never
-public record ConfigRoutes(ControlClient control, Kind<Config> kind, Access reading) {
+public record ConfigRoutes(ControlClient control, Kind<Config> kind) {
   public List<Operation<?, ?>> operations() {
     var path = " /" + kind + "s";
     return List.of(
-        operation("GET" + path + "?filters", kind + ".list", reading)
+        operation("GET" + path + "?filters", kind + ".list", VIEW)
             .answers(Reply.list(Config.class), this::list),
         operation("POST" + path + "/create", kind + ".create", DEPLOY)
             .takes(ConfigSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
             .answers(Reply.created(CreatedObject.class), this::create),
-        operation("GET" + path + "/{id}", kind + ".inspect", reading)
+        operation("GET" + path + "/{id}", kind + ".inspect", VIEW)
             .answers(Config.class, this::inspect),
         operation("POST" + path + "/{id}/update?version", kind + ".update", DEPLOY)
             .takes(ConfigSpec.class)

@@ -2,7 +2,6 @@ package dev.skein.api.route.service;
 
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.Access.DEPLOY;
-import static dev.skein.api.operation.Access.INSPECT;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
@@ -46,14 +45,14 @@ public record ServiceRoutes(ControlClient control, LocalNode node, ServiceNames 
 
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("GET /services?filters&status", "service.list", INSPECT)
+        operation("GET /services?filters&status", "service.list", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
             .answers(Reply.views(Service.class), new ServiceList(control, node)::handle),
         operation("POST /services/create", "service.create", DEPLOY)
             .takes(ServiceSpec.class, ServiceRoutes::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
             .answers(Reply.created(CreatedService.class), this::create),
-        operation("GET /services/{id}?insertDefaults", "service.inspect", INSPECT)
+        operation("GET /services/{id}?insertDefaults", "service.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES, Quirk.PAUSES_FAILED_JOBS)
             .answers(Reply.view(Service.class), this::inspect),
         operation("POST /services/{id}/update?version&rollback", "service.update", DEPLOY)

@@ -1,6 +1,6 @@
 package dev.skein.api.route.service;
 
-import static dev.skein.api.operation.Access.INSPECT;
+import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import com.google.gson.JsonArray;
@@ -33,10 +33,10 @@ public record TaskRoutes(ControlClient control, LocalNode node) {
 
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("GET /tasks?filters", "task.list", INSPECT)
+        operation("GET /tasks?filters", "task.list", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
             .answers(Reply.views(Task.class), this::list),
-        operation("GET /tasks/{id}", "task.inspect", INSPECT)
+        operation("GET /tasks/{id}", "task.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
             .answers(Reply.view(Task.class), this::inspect),
         new LogStream(control, ObjectKind.OBJECT_KIND_TASK)

@@ -1,6 +1,7 @@
 package dev.skein.api.route.system;
 
 import static dev.skein.api.http.ApiException.badRequest;
+import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
@@ -69,7 +70,7 @@ public record EventRoutes(ControlClient control, LocalNode node, InstantSource c
     if (since != null && until != null && Times.instant(since).isAfter(Times.instant(until))) {
       throw badRequest("'since' is after 'until': swap them");
     }
-    var isForDocker = request.has(Quirk.ADDS_CONTAINER_EVENTS);
+    var isForDocker = request.has(Quirk.ADDS_CONTAINER_EVENTS) && ADMIN.isGranted();
     // Skein's own client gets the refusal, so that it can ask a manager.
     if (!isForDocker || (node.info().getControlAvailable() && !isAboutContainers(events.build()))) {
       refuseEarly(events.build());

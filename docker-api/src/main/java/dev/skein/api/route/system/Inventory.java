@@ -54,7 +54,7 @@ public record Inventory(LocalContainers containers, LocalNode node, InstantSourc
   /// Sets the counts of `/info`, or adds to its warnings why they are unknown.
   void count(SystemInfo.Builder info) {
     var local = node.local();
-    if (local == null) {
+    if (local == null || !ADMIN.isGranted()) {
       return;
     }
     try {

@@ -6,9 +6,13 @@ import static dev.skein.api.operation.Operation.operation;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Response;
+import dev.skein.api.operation.Access;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.UserRole;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 
@@ -17,16 +21,29 @@ public record MonitorRoutes(Monitor monitor) {
   private static final Map<String, String> PROMETHEUS_TEXT =
       Map.of("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
 
-  /// They change nothing and show no secret.
+  /// For the listener of monitoring. They change nothing and show no secret.
   public List<Operation<?, ?>> operations() {
+    return operations(OPEN);
+  }
+
+  /// With an access for the metrics, which name all services.
+  public List<Operation<?, ?>> operations(Access metrics) {
     var text = Reply.bytes("text/plain");
     return List.of(
-        operation("GET /metrics", "system.metrics", OPEN)
-            .answers(text, _ -> new Response.Text(200, monitor.metrics(), PROMETHEUS_TEXT)),
+        operation("GET /metrics", "system.metrics", metrics).answers(text, _ -> metrics()),
         operation("GET /livez?exclude&verbose", "system.live", OPEN)
             .answers(text.or(503), request -> health(request, monitor.liveness())),
         operation("GET /readyz?exclude&verbose", "system.ready", OPEN)
             .answers(text.or(503), request -> health(request, monitor.readiness())));
+  }
+
+  private Response metrics() throws IOException {
+    var caller = Principals.CURRENT.get();
+    if (caller.getRole() == UserRole.USER_ROLE_DEPLOYER || caller.getStacksCount() > 0) {
+      throw new ApiException(
+          403, "permission denied: metrics are for admins, and for viewers of the whole cluster");
+    }
+    return new Response.Text(200, monitor.metrics(), PROMETHEUS_TEXT);
   }
 
   private static Response health(ApiRequest<?> request, List<Monitor.Check> checks) {

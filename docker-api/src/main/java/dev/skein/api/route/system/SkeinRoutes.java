@@ -3,7 +3,6 @@ package dev.skein.api.route.system;
 import static dev.skein.api.http.ApiException.unavailable;
 import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Access.KEYS;
-import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -36,9 +35,9 @@ public record SkeinRoutes(
     ApiConfig config, ControlClient control, LocalNode node, Host host, Instant startedAt) {
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("GET /skein/v1/node", "system.daemon", VIEW)
+        operation("GET /skein/v1/node", "system.daemon", ADMIN)
             .answers(DaemonInfo.class, _ -> daemon()),
-        operation("GET /skein/v1/state", "swarm.state", VIEW)
+        operation("GET /skein/v1/state", "swarm.state", ADMIN)
             .answers(ReplicaDigest.class, this::state),
         operation("GET /skein/v1/doctor", "system.doctor", ADMIN)
             .answers(Diagnosis.class, _ -> node.support().diagnose()),

@@ -2,6 +2,7 @@ package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
+import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.PortConfig;
@@ -9,6 +10,7 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -56,7 +58,7 @@ final class PublishedPorts {
         var key = new Port(Ports.protocol(port), port.getPublishedPort());
         var holder = taken.get(key);
         if (holder != null && !holder.getId().equals(service.getId())) {
-          return new Refused(conflict(key, holder));
+          return new Refused(conflict(key, service, holder));
         }
         if (Routes.needs(ClusterRoutes.config(state), port) && !ClusterRoutes.isEmpty(state)) {
           return new Refused("published port %d is in use by routes".formatted(key.number()));
@@ -131,11 +133,14 @@ final class PublishedPorts {
     return port.getPublishedPort() == 0 && !Endpoints.isHostMode(port);
   }
 
-  private static String conflict(Port port, Service holder) {
-    return "published port %s is in use by service %s%s"
+  /// Whoever reads the service's tasks may not see another stack.
+  private static String conflict(Port port, Service service, Service holder) {
+    var stack = Stacks.owner(Kinds.SERVICE, service);
+    var isNamed = stack.isEmpty() || stack.equals(Stacks.owner(Kinds.SERVICE, holder));
+    return "published port %s is in use by %s%s"
         .formatted(
             Ports.text(port.protocol(), port.number()),
-            holder.getSpec().getName(),
+            isNamed ? "service " + holder.getSpec().getName() : "a service outside the stack",
             holder.getPendingDelete() ? ", which is being removed" : "");
   }
 

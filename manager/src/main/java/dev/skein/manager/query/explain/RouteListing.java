@@ -2,6 +2,7 @@ package dev.skein.manager.query.explain;
 
 import dev.skein.manager.fact.CertificateStatus;
 import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.Route;
@@ -20,9 +21,11 @@ public final class RouteListing {
 
   private RouteListing() {}
 
-  public static List<RouteList> pages(ClusterState state, Instant now) {
+  public static List<RouteList> pages(Sight sight, Instant now) {
+    var state = sight.state();
     var services = new HashMap<String, ExplainServiceResponse>();
     return ClusterRoutes.all(state).stream()
+        .filter(entry -> sight.sees(entry.service()))
         .map(
             entry -> {
               var service =

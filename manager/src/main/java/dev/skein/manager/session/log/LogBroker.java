@@ -3,6 +3,8 @@ package dev.skein.manager.session.log;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.dispatch.DispatchListener;
+import dev.skein.manager.sight.Sight;
+import dev.skein.model.Principals;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.LogSubscription;
@@ -15,6 +17,7 @@ import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Commit;
@@ -98,8 +101,13 @@ public final class LogBroker implements DispatchListener {
       return;
     }
     var now = current.store.state();
-    var service = LogTarget.service(now, asked);
-    var task = service == null ? LogTarget.task(now, asked) : null;
+    var sight = Sight.current(now);
+    if (!sight.seesValues()) {
+      out.onError(Rejection.denied(Principals.CURRENT.get(), UserRole.USER_ROLE_DEPLOYER));
+      return;
+    }
+    var service = LogTarget.service(sight, asked);
+    var task = service == null ? LogTarget.task(sight, asked) : null;
     if (service == null && task == null) {
       var kind = asked.getKind() == ObjectKind.OBJECT_KIND_TASK ? "task" : "service";
       out.onError(Rejection.notFound("%s %s not found", kind, asked.getRef()));

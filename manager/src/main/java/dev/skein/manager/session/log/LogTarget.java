@@ -1,10 +1,10 @@
 package dev.skein.manager.session.log;
 
+import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ClusterState;
 import java.util.Iterator;
 import org.jspecify.annotations.Nullable;
 
@@ -13,26 +13,31 @@ final class LogTarget {
 
   private LogTarget() {}
 
-  static @Nullable Service service(ClusterState state, LogsRequest asked) {
+  static @Nullable Service service(Sight sight, LogsRequest asked) {
+    var state = sight.state();
     var ref = asked.getRef();
     if (asked.getKind() == ObjectKind.OBJECT_KIND_TASK || ref.isEmpty()) {
       return null;
     }
     var byId = state.service(ref);
-    if (byId != null) {
+    if (sight.sees(byId)) {
       return byId;
     }
     var byName = state.serviceByName(ref);
-    return byName != null ? byName : only(state.services().valuesWithPrefix(ref).iterator());
+    return sight.sees(byName)
+        ? byName
+        : only(state.services().valuesWithPrefix(ref).stream().filter(sight::sees).iterator());
   }
 
-  static @Nullable Task task(ClusterState state, LogsRequest asked) {
+  static @Nullable Task task(Sight sight, LogsRequest asked) {
     var ref = asked.getRef();
     if (asked.getKind() == ObjectKind.OBJECT_KIND_SERVICE || ref.isEmpty()) {
       return null;
     }
-    var byId = state.task(ref);
-    return byId != null ? byId : only(state.tasks().valuesWithPrefix(ref).iterator());
+    var byId = sight.state().task(ref);
+    return byId != null && sight.sees(byId)
+        ? byId
+        : only(sight.state().tasks().valuesWithPrefix(ref).stream().filter(sight::sees).iterator());
   }
 
   private static <T> @Nullable T only(Iterator<T> found) {

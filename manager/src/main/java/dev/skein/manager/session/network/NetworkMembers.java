@@ -22,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -151,19 +152,23 @@ public final class NetworkMembers {
   }
 
   /// A network's services and endpoints for `network inspect`, as many as fit into an answer.
-  public static NetworkDelta detail(ClusterState state, String networkId) {
+  ///
+  /// @param shown chooses by the id of the service, which is empty for a one-off container
+  public static NetworkDelta detail(ClusterState state, String networkId, Predicate<String> shown) {
     var detail = NetworkDelta.newBuilder().setNetworkId(networkId);
     var bytes = 0;
     for (var id : state.services().keys()) {
       var service = ofService(state, id).get(new MemberKey(networkId, id));
-      if (service != null && bytes < DETAIL_BYTES_MAX) {
+      if (service != null && shown.test(id) && bytes < DETAIL_BYTES_MAX) {
         detail.addServices(service);
         bytes += service.getSerializedSize();
       }
     }
     for (var holder : new TreeSet<>(NetworkCatalog.holders(state, networkId))) {
       for (var member : ofHolder(state, holder).entrySet()) {
-        if (member.getKey().networkId().equals(networkId) && bytes < DETAIL_BYTES_MAX) {
+        if (member.getKey().networkId().equals(networkId)
+            && shown.test(member.getValue().getServiceId())
+            && bytes < DETAIL_BYTES_MAX) {
           detail.addEndpoints(member.getValue());
           bytes += member.getValue().getSerializedSize();
         }

@@ -46,6 +46,8 @@ import dev.skein.api.route.system.LabRoutes;
 import dev.skein.api.route.system.MonitorRoutes;
 import dev.skein.api.route.system.SkeinRoutes;
 import dev.skein.api.route.system.SystemRoutes;
+import dev.skein.api.route.user.TokenRoutes;
+import dev.skein.api.route.user.UserRoutes;
 import dev.skein.api.route.view.ChangeRoutes;
 import dev.skein.api.route.view.ViewRoutes;
 import dev.skein.model.Principals;
@@ -110,6 +112,8 @@ public final class RouteTable {
     table.addAll(new VolumeRoutes(node).operations());
     table.addAll(new MonitorRoutes(monitor).operations(VIEW));
     table.addAll(new AuditRoutes(monitor).operations());
+    table.addAll(new UserRoutes(client).operations());
+    table.addAll(new TokenRoutes(client).operations());
     var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
     table.addAll(new LabRoutes(lab, node, monitor, gateway::principal).operations());
     table.addAll(new RearrangeRoutes(client).operations());

@@ -61,6 +61,7 @@ record KindView<M extends Message>(
           plain(Kinds.STACK_DEFINITION, (_, definition) -> definition, (_, _) -> null),
           plain(Kinds.IMAGE, (_, image) -> image, Events::storedImage),
           plain(Kinds.CERTIFICATE, (_, each) -> ObjectView.certificate(each), Events::named),
+          plain(Kinds.TOKEN, (_, token) -> token.toBuilder().clearHash().build(), Events::named),
           plain(Kinds.CONFIG, (_, config) -> config, Events::config),
           plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), Events::config));
 

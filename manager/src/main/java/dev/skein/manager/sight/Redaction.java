@@ -66,16 +66,19 @@ public final class Redaction {
           Schedule expression timezone
           SecretReference secret_id secret_name
           ServiceSpec aliases
+          Share name
           SpreadPreference spread_descriptor
           StackDefinition untouched
           StackRevision definition_id removals failed_task_id user
           StackServiceStatus name
           Task service_id node_id moved_from
           TaskSpec runtime
+          Token user_id user parent_id
           Ulimit name
           Upgrade id digest version
           UpgradeBaseline task_ids capabilities
           UpgradeStep node_id version
+          UserSpec stacks
           VirtualIp network_id addr
           VolumeClaim service volume
           VolumeOptions seed_image

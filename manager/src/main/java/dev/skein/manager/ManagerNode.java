@@ -9,6 +9,7 @@ import dev.skein.manager.control.ImageRecordsService;
 import dev.skein.manager.control.TokenService;
 import dev.skein.manager.duty.LeaderDuty;
 import dev.skein.manager.duty.ManagerConfig;
+import dev.skein.manager.duty.TokenSweeper;
 import dev.skein.manager.duty.acme.AcmeDuty;
 import dev.skein.manager.duty.autoscale.Autoscaler;
 import dev.skein.manager.duty.backup.BackupScheduler;
@@ -148,7 +149,7 @@ public final class ManagerNode implements AutoCloseable {
     var mutations =
         new Mutations(store, new Admission(raft::peers, config.random()), config.clock(), calls);
     callAudit = new CallAudit(config.audit());
-    auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels);
+    auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels, leader);
     usage = new UsageKeeper(config, store, channels);
     planning = new LoopMetrics(config.nanoTime());
     dispatcher =
@@ -173,6 +174,7 @@ public final class ManagerNode implements AutoCloseable {
             upgrades,
             usage.recording(stats),
             new RoleFollower(store, roster),
+            new TokenSweeper(store, config.clock()),
             new CertificateKeeper(store, config.clock(), config.random()),
             new AcmeDuty(
                 store, dispatcher::awaitRouting, new Proxies(System.getenv()), config.clock()),

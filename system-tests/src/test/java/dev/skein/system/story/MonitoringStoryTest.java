@@ -229,9 +229,10 @@ final class MonitoringStoryTest {
             "m2 service.exec done",
             "m2 exec.start begun",
             "m2 service.update done",
+            "w1 service.remove failed: unavailable",
             "m1 service.remove done",
             "m1 service.remove refused: not found");
-    assertThat(audit(m2, "action=service.remove", "{{.User}} {{.From}} {{.Index}}").getFirst())
+    assertThat(audit(m2, "action=service.remove", "{{.User}} {{.From}} {{.Index}}").get(1))
         .startsWith("uid=" + Files.getAttribute(m1.data(), "unix:uid") + " ")
         .endsWith(" pid=" + ProcessHandle.current().pid() + " " + index);
     Await.soon(

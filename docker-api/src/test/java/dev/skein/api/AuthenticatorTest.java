@@ -1,0 +1,224 @@
+package dev.skein.api;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import com.google.protobuf.Empty;
+import dev.skein.api.http.ApiException;
+import dev.skein.api.login.Authenticator;
+import dev.skein.api.login.Authenticator.End;
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Mutations;
+import dev.skein.manager.admission.TokenAdmission;
+import dev.skein.manager.control.TokenService;
+import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.model.Credential;
+import dev.skein.model.Features;
+import dev.skein.model.Principals;
+import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.TokensGrpc;
+import dev.skein.proto.v1.User;
+import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.IdSource;
+import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Server;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.StatusException;
+import io.grpc.inprocess.InProcessChannelBuilder;
+import io.grpc.inprocess.InProcessServerBuilder;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/// Logins on a follower whose replica lags until the follower asks the real leader's service.
+@Timeout(120)
+final class AuthenticatorTest {
+  private static final String ADDRESS = "192.0.2.1";
+
+  private final SecureRandom random = new SecureRandom();
+  private final InMemoryStore store = new InMemoryStore();
+  private final FakeNode follower = new FakeNode();
+  private final FakeMonitor monitor = new FakeMonitor();
+  private volatile Instant now = Instant.parse("2026-01-02T03:04:05Z");
+  private Server leader;
+  private ManagedChannel channel;
+  private Authenticator logins;
+
+  @BeforeEach
+  void start() throws Exception {
+    InstantSource clock = () -> now;
+    var mutations = new Mutations(store, new Admission(List::of, random), clock, Runnable::run);
+    var name = InProcessServerBuilder.generateName();
+    leader =
+        InProcessServerBuilder.forName(name)
+            .addService(new TokenService(store, mutations, random, clock))
+            .intercept(replicating())
+            .intercept(CallerInterceptor.forLocalCalls(FakeNode.ID).resolving(store, clock))
+            .build()
+            .start();
+    channel = InProcessChannelBuilder.forName(name).build();
+    logins = new Authenticator(follower, channel, monitor, clock);
+    var alice = User.newBuilder().setId("u");
+    alice.getSpecBuilder().setName("alice").setRole(UserRole.USER_ROLE_VIEWER);
+    commit(
+        ChangeSets.create(
+            Cluster.newBuilder().setId("c").setFeatureLevel(Features.PROGRAM).build()));
+    commit(ChangeSets.create(Kinds.USER, alice.build()));
+    follower.replica = store.state();
+  }
+
+  private ServerInterceptor replicating() {
+    return new ServerInterceptor() {
+      @Override
+      public <Q, R> ServerCall.Listener<Q> interceptCall(
+          ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+        follower.replica = store.state();
+        return next.startCall(call, headers);
+      }
+    };
+  }
+
+  @AfterEach
+  void stop() {
+    channel.shutdownNow();
+    leader.shutdownNow();
+  }
+
+  @Test
+  void aNewTokenAndItsRevocationCountAtOnce() throws Exception {
+    var token = token();
+    var alice = login(token);
+    assertThat(alice.getUser()).isEqualTo("alice");
+
+    commit(ChangeSets.remove(Kinds.TOKEN, token.id()));
+
+    assertThat(refusal(token.text(), ADDRESS)).hasMessageContaining("unknown or was revoked");
+    var stub =
+        TokensGrpc.newBlockingV2Stub(channel).withInterceptors(Principals.vouching(() -> alice));
+    assertThat(
+            catchThrowableOfType(
+                StatusException.class, () -> stub.getIndex(Empty.getDefaultInstance())))
+        .hasMessageContaining("UNAUTHENTICATED");
+  }
+
+  @Test
+  void aRefusalNamesItsCauseAndNeverTheSecret() throws Exception {
+    var token = token();
+    var guessed = Credential.create(token.id(), random);
+    assertThat(refusal(token.text().substring(0, 60), ADDRESS)).hasMessageContaining("no token");
+    assertThat(refusal(guessed.text(), ADDRESS)).hasMessageContaining("unknown");
+    assertThat(
+            catchThrowableOfType(
+                ApiException.class,
+                () -> logins.authenticate(token.text(), TokenKind.TOKEN_KIND_SESSION, ADDRESS)))
+        .hasMessage("this is a token, not a session");
+    now = now.plus(Duration.ofDays(90));
+    assertThat(refusal(token.text(), ADDRESS))
+        .hasMessageContaining("expired at 2026-04-02T03:04:05Z");
+
+    var alice = "user=alice token=" + token.id();
+    assertThat(monitor.records)
+        .map(record -> record.getUser() + ": " + record.getReason())
+        .containsExactly(
+            "anonymous: malformed",
+            "anonymous: unknown",
+            alice + ": wrong kind",
+            alice + ": expired");
+  }
+
+  @Test
+  void failuresAreLimitedForEachNetworkAndLockNobodyOut() throws Exception {
+    for (var i = 0; i < 10; i++) {
+      assertThat(refusal("guess", ADDRESS).httpStatus()).isEqualTo(401);
+      assertThat(refusal("guess", "2001:db8::" + i).httpStatus()).isEqualTo(401);
+    }
+    assertThat(refusal("guess", ADDRESS).headers()).containsKey("Retry-After");
+    assertThat(refusal("guess", "2001:db8::ff").httpStatus()).isEqualTo(429);
+    assertThat(refusal("guess", "192.0.2.2").httpStatus()).isEqualTo(401);
+    assertThat(login(token()).getUser()).isEqualTo("alice");
+    assertThat(refusal("guess", ADDRESS).httpStatus()).isEqualTo(429);
+
+    now = now.plusSeconds(60);
+    assertThat(refusal("guess", ADDRESS).httpStatus()).isEqualTo(401);
+  }
+
+  @Test
+  void streamsEndWithTheirTokenOrTheirRights() throws Exception {
+    var revoked = token();
+    var first = stream(revoked);
+    var second = stream(token());
+    follower.store = store;
+
+    commit(ChangeSets.remove(Kinds.TOKEN, revoked.id()));
+    assertThat(first.get()).isEqualTo(End.ENDED);
+    assertThat(second).isNotDone();
+
+    var alice = requireNonNull(store.state().objects(Kinds.USER).get("u")).toBuilder();
+    alice.getSpecBuilder().addStacks("shop");
+    commit(ChangeSets.update(Kinds.USER, alice.build()));
+    assertThat(second.get()).isEqualTo(End.CHANGED);
+
+    var third = stream(token());
+    now = now.plus(Duration.ofDays(90));
+    assertThat(third.get()).isEqualTo(End.ENDED);
+  }
+
+  @Test
+  void aManagerWithoutALeaderAcceptsNoTokenAndEndsItsStreams() throws Exception {
+    var token = token();
+    var stream = stream(token);
+    leader.shutdownNow();
+
+    assertThat(refusal(token.text(), ADDRESS).httpStatus()).isEqualTo(503);
+    now = now.plusSeconds(16);
+    assertThat(stream.get()).isEqualTo(End.UNSURE);
+  }
+
+  /// Ends when its listener is told.
+  private CompletableFuture<End> stream(Credential token) throws InterruptedException {
+    var end = new CompletableFuture<End>();
+    var _ = logins.watch(login(token), end::complete);
+    return end;
+  }
+
+  private Credential token() throws Exception {
+    var credential = Credential.create(new IdSource(random).next(), random);
+    var request = CreateTokenRequest.newBuilder().setUser("alice").build();
+    new TokenAdmission.Create(request, credential, now)
+        .decide(store.state())
+        .changes()
+        .forEach(this::commit);
+    return credential;
+  }
+
+  private Principal login(Credential token) throws InterruptedException {
+    return logins.authenticate(token.text(), TokenKind.TOKEN_KIND_API, ADDRESS);
+  }
+
+  private ApiException refusal(String text, String address) {
+    return catchThrowableOfType(
+        ApiException.class, () -> logins.authenticate(text, TokenKind.TOKEN_KIND_API, address));
+  }
+
+  private void commit(Change change) {
+    store.commit(ChangeSets.of(now, change));
+  }
+}

@@ -56,7 +56,8 @@ public final class WhoamiCommand {
                 + " code 0 when no\n"
                 + "connection is left. As a task it lets quiet connections stay for most of its"
                 + " stop grace period\n"
-                + "($SKEIN_STOP_GRACE_MS); started by hand it closes them at once.")
+                + "($SKEIN_STOP_GRACE_MS); started by hand it closes them at once.\n\n"
+                + "'skein user whoami' shows who you are to the cluster.")
         .flags(
             Flag.of(
                 "port", "port", "Port to listen at; else $PORT, else 8080", WhoamiCommand::port),

@@ -57,7 +57,7 @@ final class TokenAdmissionTest {
 
     var stored = requireNonNull(store.state().objects(Kinds.TOKEN).get(id));
     assertThat(credential.fits(stored)).isTrue();
-    assertThat(stored.toByteString().toStringUtf8()).doesNotContain(credential.secret());
+    assertThat(stored.toString()).doesNotContain(credential.secret());
     requireLasts(id, Duration.ofDays(90));
     assertThat(isValid(token(Duration.ZERO), Duration.ofDays(99_999))).isTrue();
     assertThatThrownBy(() -> token(DAY.negated())).hasMessageContaining("within 3650 days");

@@ -41,6 +41,7 @@ import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.session.transfer.TransferService;
 import dev.skein.manager.usage.UsageKeeper;
+import dev.skein.manager.view.ViewsService;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.Proxies;
 import dev.skein.proto.v1.NodeReport;
@@ -110,6 +111,7 @@ public final class ManagerNode implements AutoCloseable {
   private final ManagerChannels channels;
   private final LeaderChannel leader;
   private final EventLog events;
+  private final ViewsService views;
   private final DispatcherService dispatcher;
   private final LoopMetrics planning;
   private final CallAudit callAudit;
@@ -182,6 +184,7 @@ public final class ManagerNode implements AutoCloseable {
             new Autoscaler(store, mutations, stats, config.steadyClock()));
     var reports = new ReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     var images = new ImageRecordsService(store, mutations, config.clock());
+    views = new ViewsService(store, raft::peers, events, stats, config.clock());
     this.services =
         List.of(
             images,
@@ -200,6 +203,7 @@ public final class ManagerNode implements AutoCloseable {
             new TransferService(store::state, raft::isLeader),
             auditTrail,
             new TokenService(store, mutations, config.random(), config.clock()),
+            views,
             new ControlService(
                 store,
                 mutations,
@@ -447,6 +451,9 @@ public final class ManagerNode implements AutoCloseable {
 
     @Override
     public void leaderChanged(@Nullable String id) {
+      if (id != null) {
+        views.leaderIs(id);
+      }
       if (id == null) {
         leaderAbsence.begin();
       } else if (!id.equals(config.raft().self().id())) {

@@ -235,10 +235,8 @@ record ServiceViews(Survey survey) {
   }
 
   List<RouteSummary> routes(List<Service> services) {
-    var ids = services.stream().map(Service::getId).toList();
-    return RouteListing.pages(survey.sight, survey.now).stream()
-        .flatMap(page -> page.getRoutesList().stream())
-        .filter(route -> ids.contains(route.getServiceId()))
+    return services.stream()
+        .flatMap(service -> RouteListing.of(survey.state, service, survey.now))
         .limit(ROUTES_MAX)
         .toList();
   }

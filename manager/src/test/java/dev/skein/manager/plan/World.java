@@ -62,6 +62,10 @@ public final class World {
     return now;
   }
 
+  public InMemoryStore store() {
+    return store;
+  }
+
   public ClusterState state() {
     return store.state();
   }

@@ -8,11 +8,13 @@ import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteSummary;
+import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.stream.Gatherers;
+import java.util.stream.Stream;
 
 /// Lists the routes with their replicas and certificates. Pure.
 public final class RouteListing {
@@ -37,6 +39,13 @@ public final class RouteListing {
         .gather(Gatherers.windowFixed(PAGE_ROUTES))
         .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
         .toList();
+  }
+
+  /// The routes of one service.
+  public static Stream<RouteSummary> of(ClusterState state, Service service, Instant now) {
+    var explained = ServiceExplanation.withoutRefusals(state, service, now);
+    return service.getSpec().getRoutesList().stream()
+        .map(route -> summary(state, explained, route, now));
   }
 
   private static RouteSummary summary(

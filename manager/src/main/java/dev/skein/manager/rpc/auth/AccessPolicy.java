@@ -16,6 +16,7 @@ import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.UpgradesGrpc;
 import dev.skein.proto.v1.UsageRecordsGrpc;
+import dev.skein.proto.v1.ViewsGrpc;
 import java.util.Map;
 
 /// Which roles may call which service. Unlisted services refuse all callers.
@@ -41,6 +42,7 @@ enum AccessPolicy {
           Map.entry(TokensGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(UsageRecordsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(AuditTrailGrpc.SERVICE_NAME, MANAGERS),
+          Map.entry(ViewsGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(ControlGrpc.SERVICE_NAME, MANAGERS),
           Map.entry(MembershipGrpc.SERVICE_NAME, MANAGERS));
 

@@ -69,6 +69,13 @@ final class ApiRules {
     if (api.equals(ClusterApi.settings(state))) {
       return;
     }
+    for (var manager : ClusterApi.managers(state)) {
+      var status = manager.getManagerStatus();
+      if (Stream.of(status.getAddr(), status.getRaftAddr())
+          .anyMatch(each -> each.endsWith(":" + api.getPort()))) {
+        throw invalid("api-port %d is a port for the nodes: choose another one", api.getPort());
+      }
+    }
     for (var service : state.services().values()) {
       var name = service.getSpec().getName();
       if (Stream.concat(

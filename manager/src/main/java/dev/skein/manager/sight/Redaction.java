@@ -28,6 +28,7 @@ public final class Redaction {
   static final Set<String> SHOWN =
       fields(
           """
+          ApiSettings names route
           BackupConfig schedule directory secret
           BackupStatus file node
           Blob digest

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.allocate;
 
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Stacks;
@@ -151,6 +152,7 @@ final class PublishedPorts {
       var routing = ClusterRoutes.config(state);
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpPort(routing)));
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpsPort(routing)));
+      hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ClusterApi.settings(state).getPort()));
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!Endpoints.isHostMode(port)) {

@@ -1,10 +1,13 @@
 package dev.skein.manager.query.explain;
 
 import dev.skein.manager.fact.CertificateStatus;
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteSummary;
@@ -26,19 +29,32 @@ public final class RouteListing {
   public static List<RouteList> pages(Sight sight, Instant now) {
     var state = sight.state();
     var services = new HashMap<String, ExplainServiceResponse>();
-    return ClusterRoutes.all(state).stream()
-        .filter(entry -> sight.sees(entry.service()))
-        .map(
-            entry -> {
-              var service =
-                  services.computeIfAbsent(
-                      entry.service().getId(),
-                      _ -> ServiceExplanation.withoutRefusals(state, entry.service(), now));
-              return summary(state, service, entry.route(), now);
-            })
+    var ofServices =
+        ClusterRoutes.all(state).stream()
+            .filter(entry -> sight.sees(entry.service()))
+            .map(
+                entry -> {
+                  var service =
+                      services.computeIfAbsent(
+                          entry.service().getId(),
+                          _ -> ServiceExplanation.withoutRefusals(state, entry.service(), now));
+                  return summary(state, service, entry.route(), now);
+                });
+    return Stream.concat(sight.seesAll() ? ofApi(state, now) : Stream.empty(), ofServices)
         .gather(Gatherers.windowFixed(PAGE_ROUTES))
         .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
         .toList();
+  }
+
+  /// The managers are the replicas of the API's route.
+  private static Stream<RouteSummary> ofApi(ClusterState state, Instant now) {
+    var managers = ExplainServiceResponse.newBuilder().setServiceName(Routes.API_SERVICE);
+    var all = ClusterApi.managers(state);
+    var ready =
+        all.stream().filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY);
+    managers.setWantedTasks(all.size()).setAchievedTasks(ready.count());
+    return RouteUses.of(state.cluster()).stream()
+        .map(route -> summary(state, managers.build(), route, now));
   }
 
   /// The routes of one service.

@@ -9,7 +9,9 @@ import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RoutePorts;
+import dev.skein.manager.query.explain.RouteListing;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.RouteText;
 import dev.skein.proto.v1.AgentHello;
@@ -170,6 +172,14 @@ class RouteDispatchTest {
         .containsExactly(DispatchWorld.addressOf("n1") + ":7443");
     assertThat(ClusterApi.addresses(world.store.state()))
         .containsExactly("skein.test:443", "[fd00::9]:7443", "10.0.0.1:7443");
+    assertThat(
+            RouteListing.pages(Sight.all(world.store.state()), world.now)
+                .getFirst()
+                .getRoutesList())
+        .extracting(
+            each -> each.getUrl() + " " + each.getServiceName() + " " + each.getHealthyReplicas())
+        .containsExactly("https://skein.test (managers) 1");
+    assertThatThrownBy(() -> setApi(2377, "")).hasMessageContaining("a port for the nodes");
   }
 
   @Test

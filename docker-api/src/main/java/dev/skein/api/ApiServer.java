@@ -9,8 +9,10 @@ import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
 import dev.skein.api.login.Authenticator;
+import dev.skein.api.login.Sessions;
 import dev.skein.api.operation.Entrance;
 import dev.skein.api.operation.Gateway;
+import dev.skein.api.page.Dashboard;
 import dev.skein.api.route.RouteTable;
 import dev.skein.api.route.system.MonitorRoutes;
 import io.grpc.Channel;
@@ -20,7 +22,6 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +36,7 @@ public final class ApiServer implements AutoCloseable {
 
   private final Path socket;
   private final HttpServer http;
-  private final Supplier<HttpServer> forTokens;
+  private final Dashboard dashboard;
 
   /// Separate, so that its clients reach no other route and take no connection from the API.
   private @Nullable HttpServer monitoring;
@@ -59,10 +60,11 @@ public final class ApiServer implements AutoCloseable {
       throws IOException {
     socket = config.socket();
     var logins = new Authenticator(node, control, monitor, clock);
-    var table = RouteTable.of(config, control, node, monitor, clock, random);
+    var table = RouteTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
     var router = new Router(new Entrance(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
-    forTokens = () -> new HttpServer(config.limits(), router, headers(config));
+    var sessions = new Sessions(logins, control, monitor);
+    dashboard = new Dashboard(config, node, sessions, router, headers(config), clock);
     try {
       http.listenUnix(config.socket());
       tlsAddress = config.tls() == null ? null : http.listenTls(config.tls());
@@ -93,7 +95,16 @@ public final class ApiServer implements AutoCloseable {
   /// A server for the API port, whose clients take no connection from the socket. The caller makes
   /// it listen, and closes it.
   public HttpServer serverForTokens() {
-    return forTokens.get();
+    return dashboard.publicServer();
+  }
+
+  private String dashboardUrl() {
+    return dashboard.url();
+  }
+
+  /// Opens what the replicated state asks for. Call it every few seconds.
+  public void follow() {
+    dashboard.follow();
   }
 
   /// The TLS listener's address, with the actual port if 0 was given; null without TLS.
@@ -117,6 +128,7 @@ public final class ApiServer implements AutoCloseable {
     if (monitoring != null) {
       monitoring.close();
     }
+    dashboard.close();
     http.close();
   }
 }

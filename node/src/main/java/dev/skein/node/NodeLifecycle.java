@@ -122,6 +122,7 @@ final class NodeLifecycle implements AutoCloseable {
       apiPort.close();
     } else {
       apiPort.follow(server, manager.store(), present.record());
+      server.follow();
     }
   }
 

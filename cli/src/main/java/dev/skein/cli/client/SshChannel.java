@@ -7,6 +7,8 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -86,6 +88,30 @@ public final class SshChannel implements Closeable {
       throw new IOException("ssh could not log in.");
     }
     return login;
+  }
+
+  /// Forwards a port of this machine's loopback to an address of the other machine, for as long as
+  /// the login lasts. Returns that port: the same number if it is free.
+  public static synchronized int forward(Endpoint.Ssh endpoint, String host, int port)
+      throws IOException {
+    Login login = LOGINS.isEmpty() ? logIn(endpoint) : LOGINS.getLast();
+    int local = port;
+    try (ServerSocket _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      // It is free.
+    } catch (IOException taken) {
+      try (ServerSocket any = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+        local = any.getLocalPort();
+      }
+    }
+    String ends = "-L127.0.0.1:" + local + ":" + host + ":" + port;
+    Process asking =
+        start(
+            List.of(
+                "ssh", "-F/dev/null", "-S", login.control.toString(), "-Oforward", ends, "any"));
+    if (!hasEnded(asking, Integer.MAX_VALUE) || asking.exitValue() != 0) {
+      throw new IOException("ssh could not forward the port " + local + ".");
+    }
+    return local;
   }
 
   /// `setsid` keeps `^C` from it, so that the command decides how its connections end.

@@ -14,6 +14,7 @@ import dev.skein.cli.command.service.ServiceLogs;
 import dev.skein.cli.command.stack.StackCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.system.AuditCommand;
+import dev.skein.cli.command.system.DashboardCommand;
 import dev.skein.cli.command.system.DialStdio;
 import dev.skein.cli.command.system.EventsCommand;
 import dev.skein.cli.command.system.InfoCommand;
@@ -22,6 +23,8 @@ import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.command.task.Stats;
 import dev.skein.cli.command.task.TaskInspection;
 import dev.skein.cli.command.task.Usage;
+import dev.skein.cli.command.user.TokenCommands;
+import dev.skein.cli.command.user.UserCommands;
 import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
@@ -52,6 +55,8 @@ final class CommandTree {
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
             new Entry("task", "Inspect tasks", TaskInspection::group),
             new Entry("image", "Manage the images of this node", ImageCommands::group),
+            new Entry("user", "Manage users and their roles", UserCommands::group),
+            new Entry("token", "Manage the tokens of users", TokenCommands::group),
             new Entry("context", "Manage names for daemons", ContextCommands::group),
             new Entry("system", "Commands for other programs", DialStdio::group),
             new Entry("login", "Log in to a registry", LoginCommands::login),
@@ -62,6 +67,7 @@ final class CommandTree {
                 "chaos",
                 "Inject faults and check the cluster",
                 () -> CommandTree.provided("chaos")),
+            new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf),
             new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
             new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
             new Entry("stats", "Show what tasks use", Stats::everyTask),

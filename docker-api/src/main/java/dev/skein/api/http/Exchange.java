@@ -133,6 +133,7 @@ final class Exchange implements Runnable {
       case Response.Empty empty -> sendWhole(empty.status(), "", "", headers);
       case Response.Stream stream -> sendStream(stream);
       case Response.Upgraded upgraded -> upgrade(upgraded);
+      case Response.Socket(var talk) -> hold(talk);
     }
   }
 
@@ -234,6 +235,20 @@ final class Exchange implements Runnable {
       if (!clientGone) {
         LOG.warn("the upgraded connection {} broke off: {}", uri, e.toString());
       }
+    }
+  }
+
+  private void hold(WebSocket.Talk talk) {
+    try (var socket = WebSocket.accept(request, channel)) {
+      context.call(
+          () -> {
+            talk.hold(socket);
+            return null;
+          });
+    } catch (IOException gone) {
+      LOG.debug("a WebSocket broke off", gone);
+    } catch (Exception e) {
+      LOG.error("a WebSocket failed unexpectedly", e);
     }
   }
 

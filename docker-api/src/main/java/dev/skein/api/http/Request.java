@@ -60,10 +60,15 @@ public record Request(
   ///
   /// @throws dev.skein.api.http.ApiException 400 if it is anything else
   public JsonObject json() {
+    return json(body);
+  }
+
+  /// As [#json()], for any bytes.
+  public static JsonObject json(ByteString body) {
     if (body.isEmpty()) {
       return new JsonObject();
     }
-    try (var reader = new JsonReader(new StringReader(text()))) {
+    try (var reader = new JsonReader(new StringReader(text(body)))) {
       reader.setStrictness(Strictness.STRICT);
       reader.setNestingLimit(MAX_NESTING);
       JsonElement json = JsonParser.parseReader(reader);
@@ -79,7 +84,7 @@ public record Request(
     }
   }
 
-  private String text() {
+  private static String text(ByteString body) {
     if (!body.isValidUtf8()) {
       throw badRequest("invalid JSON: the body is not UTF-8");
     }

@@ -35,6 +35,9 @@ public sealed interface Response {
   /// hijacking.
   record Upgraded(String contentType, Dialogue dialogue) implements Response {}
 
+  /// Accepts the request's handshake for a [WebSocket], which is closed afterwards.
+  record Socket(WebSocket.Talk talk) implements Response {}
+
   /// Uses an upgraded connection, on the request's virtual thread.
   @FunctionalInterface
   interface Dialogue {

@@ -136,7 +136,8 @@ final class AuditEntry {
       case Response.Json json -> outcome(json.status());
       case Response.Empty(var status) -> outcome(status);
       case Response.Text text -> outcome(text.status());
-      case Response.Stream _, Response.Upgraded _ -> end(AuditOutcome.AUDIT_OUTCOME_BEGUN, "");
+      case Response.Stream _, Response.Upgraded _, Response.Socket _ ->
+          end(AuditOutcome.AUDIT_OUTCOME_BEGUN, "");
     }
   }
 

@@ -11,17 +11,22 @@ import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.Principals;
+import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
 import io.grpc.Context;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 /// Every request passes here on its way to its operation: finds out who asks, checks their access,
 /// and writes the audit log. Thread-safe.
 public final class Gateway {
+  /// The outcomes that a call which the daemon repeats has had. The audit log gets each once.
+  public static final Context.Key<Set<AuditOutcome>> REPEATED = Context.key("repeated");
+
   private final LocalNode node;
   private final Monitor monitor;
   private final InstantSource clock;
@@ -91,6 +96,10 @@ public final class Gateway {
   }
 
   private void record(AuditRecord.Builder record, Audit audit) {
+    var outcomes = REPEATED.get();
+    if (outcomes != null && !outcomes.add(record.getOutcome())) {
+      return;
+    }
     if (audit.isThinned()) {
       var seen = List.of(record.build(), TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
       if (seen.equals(lastThinned.getAndSet(seen))) {

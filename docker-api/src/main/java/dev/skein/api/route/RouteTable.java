@@ -40,6 +40,7 @@ import dev.skein.api.route.swarm.NodeRoutes;
 import dev.skein.api.route.swarm.SwarmRoutes;
 import dev.skein.api.route.swarm.UpgradeRoutes;
 import dev.skein.api.route.system.AuditRoutes;
+import dev.skein.api.route.system.DashboardRoutes;
 import dev.skein.api.route.system.EventRoutes;
 import dev.skein.api.route.system.Inventory;
 import dev.skein.api.route.system.LabRoutes;
@@ -57,6 +58,7 @@ import io.grpc.ClientInterceptors;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /// The table of all operations of the API.
@@ -72,6 +74,7 @@ public final class RouteTable {
       Channel control,
       LocalNode node,
       Monitor monitor,
+      Supplier<String> dashboardUrl,
       InstantSource clock,
       RandomGenerator random) {
     var gateway = new Gateway(node, monitor, clock);
@@ -111,6 +114,7 @@ public final class RouteTable {
     table.addAll(new StatsRoutes(client).operations());
     table.addAll(new VolumeRoutes(node).operations());
     table.addAll(new MonitorRoutes(monitor).operations(VIEW));
+    table.addAll(new DashboardRoutes(client, dashboardUrl).operations());
     table.addAll(new AuditRoutes(monitor).operations());
     table.addAll(new UserRoutes(client).operations());
     table.addAll(new TokenRoutes(client).operations());

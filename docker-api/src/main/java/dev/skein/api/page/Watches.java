@@ -1,0 +1,203 @@
+package dev.skein.api.page;
+
+import com.google.protobuf.ByteString;
+import dev.skein.api.backend.LocalNode;
+import dev.skein.api.backend.Monitor;
+import dev.skein.api.http.Response;
+import dev.skein.proto.v1.Principal;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// Repeats the calls that tabs watch. Tabs with the same path and the same rights share a call and
+/// its messages. One thread starts the calls while there are any; it polls the replica's index, so
+/// commits do no work for tabs. Each call has a thread of its own, because it may hang.
+/// Thread-safe.
+final class Watches {
+  private static final long TICK_NANOS = 25_000_000;
+  private static final long LEADER_CHECK_MS = 250;
+
+  /// How long a call may wait for an election before its tabs are told.
+  private static final long ELECTION_MS = 1_000;
+
+  /// @param everySeconds 0 to follow the replica
+  record Topic(String path, int everySeconds, Principal rights) {}
+
+  /// @param changed for a tab that has the version before
+  record Version(long number, Answer answer, ByteString whole, ByteString changed) {}
+
+  private final LocalNode node;
+  private final Monitor monitor;
+  private final LongSupplier millis;
+
+  // Guarded by this, as are the watches' fields.
+  private final Map<Topic, Watch> watches = new HashMap<>();
+  private final Pace pace = new Pace();
+  private boolean isRunning;
+
+  /// @param millis a steady clock
+  Watches(LocalNode node, Monitor monitor, LongSupplier millis) {
+    this.node = node;
+    this.monitor = monitor;
+    this.millis = millis;
+  }
+
+  long millis() {
+    return millis.getAsLong();
+  }
+
+  /// @param call gives the answer, unless another tab watches the topic already
+  /// @param reader gets a permit whenever there is a new version
+  synchronized Watch join(Topic topic, Supplier<Response> call, Semaphore reader) {
+    var watch = watches.computeIfAbsent(topic, _ -> new Watch(topic, call));
+    watch.readers.add(reader);
+    watch.refresh();
+    if (watch.isWanted && !watch.isCalling) {
+      watch.start(millis());
+    }
+    if (!isRunning) {
+      isRunning = true;
+      Thread.ofVirtual().name("page-watches").start(this::run);
+    }
+    return watch;
+  }
+
+  private void run() {
+    String noLeader = null;
+    var checkAt = millis.getAsLong();
+    var more = true;
+    while (more) {
+      LockSupport.parkNanos(TICK_NANOS);
+      var hadLeader = noLeader == null;
+      if (millis.getAsLong() >= checkAt) {
+        checkAt = millis.getAsLong() + LEADER_CHECK_MS;
+        noLeader = raftProblem();
+      }
+      var replica = node.replica();
+      more = tick(replica == null ? 0 : replica.index(), noLeader, hadLeader != (noLeader == null));
+    }
+  }
+
+  private @Nullable String raftProblem() {
+    for (var check : monitor.readiness()) {
+      if (check.name().equals("raft")) {
+        return check.problem();
+      }
+    }
+    return null;
+  }
+
+  /// @return false if nothing is watched any more
+  private synchronized boolean tick(long index, @Nullable String noLeader, boolean leaderChanged) {
+    var now = millis.getAsLong();
+    var isRound = pace.isDue(index, now);
+    for (var watch : watches.values()) {
+      if (isRound || leaderChanged) {
+        watch.refresh();
+      }
+      watch.isWanted |= leaderChanged && watch.hasStatus(503);
+      if (watch.isCalling) {
+        if (noLeader != null && now - watch.calledAt >= ELECTION_MS && !watch.hasStatus(503)) {
+          watch.publish(Answer.of(Response.error(503, noLeader)));
+        }
+      } else if (watch.isDue(now)) {
+        watch.start(now);
+      }
+    }
+    isRunning = !watches.isEmpty();
+    return isRunning;
+  }
+
+  /// A repeated call.
+  final class Watch {
+    private final Topic topic;
+    private final Supplier<Response> call;
+    private final List<Semaphore> readers = new ArrayList<>();
+    private final AtomicReference<@Nullable Version> latest = new AtomicReference<>();
+    private boolean isWanted = true;
+    private boolean isCalling;
+    private long calledAt;
+
+    private Watch(Topic topic, Supplier<Response> call) {
+      this.topic = topic;
+      this.call = call;
+    }
+
+    @Nullable Version latest() {
+      return latest.get();
+    }
+
+    /// Has the call repeated at once, unless it has an interval.
+    void refresh() {
+      synchronized (Watches.this) {
+        isWanted |= topic.everySeconds() == 0;
+      }
+    }
+
+    void leave(Semaphore reader) {
+      synchronized (Watches.this) {
+        if (readers.remove(reader) && readers.isEmpty()) {
+          watches.remove(topic);
+        }
+      }
+    }
+
+    private boolean isDue(long now) {
+      var interval = topic.everySeconds() == 0 ? Pace.GAP_MAX_MS : topic.everySeconds() * 1_000L;
+      return isWanted || now - calledAt >= interval;
+    }
+
+    private boolean hasStatus(int status) {
+      var version = latest();
+      return version != null && version.answer().status() == status;
+    }
+
+    private void start(long now) {
+      var isPaced = isWanted && latest() != null;
+      isWanted = false;
+      isCalling = true;
+      calledAt = now;
+      Thread.ofVirtual().name("page-watch").start(() -> ask(isPaced));
+    }
+
+    private void ask(boolean isPaced) {
+      try {
+        publish(Answer.of(call.get()));
+      } finally {
+        synchronized (Watches.this) {
+          isCalling = false;
+          if (isPaced) {
+            pace.spent(calledAt, millis.getAsLong());
+          }
+        }
+      }
+    }
+
+    private void publish(Answer answer) {
+      var before = latest();
+      if (!Objects.equals(before, latest.updateAndGet(last -> next(last, answer)))) {
+        synchronized (Watches.this) {
+          readers.forEach(Semaphore::release);
+        }
+      }
+    }
+
+    private static Version next(@Nullable Version last, Answer answer) {
+      if (last != null && last.answer().equals(answer)) {
+        return last;
+      }
+      var whole = answer.whole();
+      var changed = last == null ? null : answer.since(last.answer());
+      return new Version(
+          last == null ? 1 : last.number() + 1, answer, whole, changed == null ? whole : changed);
+    }
+  }
+}

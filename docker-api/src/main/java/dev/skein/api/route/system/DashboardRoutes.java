@@ -1,0 +1,45 @@
+package dev.skein.api.route.system;
+
+import static dev.skein.api.operation.Access.VIEW;
+import static dev.skein.api.operation.Operation.operation;
+
+import dev.skein.api.backend.ControlClient;
+import dev.skein.api.operation.ApiRequest;
+import dev.skein.api.operation.Operation;
+import dev.skein.proto.v1.CreateTokenRequest;
+import dev.skein.proto.v1.DashboardLink;
+import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.TokensGrpc;
+import io.grpc.StatusException;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+
+/// `/skein/v1/dashboard/link`: makes a link that logs one browser in.
+///
+/// @param url where a browser finds the page
+public record DashboardRoutes(ControlClient client, Supplier<String> url) {
+  public List<Operation<?, ?>> operations() {
+    return List.of(
+        operation("POST /skein/v1/dashboard/link?user", "dashboard.link", VIEW)
+            .answers(DashboardLink.class, this::link));
+  }
+
+  private DashboardLink link(ApiRequest<?> request) throws StatusException {
+    var call = client.call();
+    var page = url.get();
+    var wanted =
+        CreateTokenRequest.newBuilder()
+            .setKind(TokenKind.TOKEN_KIND_LINK)
+            .setUser(Objects.requireNonNullElse(request.query("user"), ""));
+    var link =
+        TokensGrpc.newBlockingV2Stub(call.getChannel())
+            .withDeadline(call.getCallOptions().getDeadline())
+            .create(wanted.build());
+    request.answerAt(link.getIndex());
+    return DashboardLink.newBuilder()
+        .setUrl(page + "/#code=" + link.getToken())
+        .setExpiresAt(link.getExpiresAt())
+        .build();
+  }
+}

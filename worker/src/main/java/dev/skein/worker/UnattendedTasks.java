@@ -53,7 +53,7 @@ public final class UnattendedTasks {
 
   /// The numbers of the HTTP proxy's processes, which outlive the daemon like tasks.
   public static List<Long> proxies(Path directory) throws IOException {
-    return NodeMesh.proxyDirectory(directory).processes().stream().map(ProcessId::pid).toList();
+    return NodeMesh.proxyDirectory(directory).withStarting().stream().map(ProcessId::pid).toList();
   }
 
   /// Ends those processes, and waits for that.

@@ -59,6 +59,27 @@ public record ProxyDirectory(Path path, Path journal) {
     return found;
   }
 
+  /// Also the proxies that are starting and have no socket yet. It searches all processes.
+  public List<ProcessId> withStarting() throws IOException {
+    var found = new ArrayList<ProcessId>();
+    for (var stat : Files.isDirectory(path) ? ProcFs.processes() : List.<ProcessStat>of()) {
+      if (isProxy(stat) && !seesOtherFiles(stat)) {
+        found.add(stat.id());
+      }
+    }
+    return found;
+  }
+
+  /// A node in a container may have the same path.
+  private boolean seesOtherFiles(ProcessStat stat) {
+    try {
+      return !Files.isSameFile(path, Path.of("/proc/" + stat.pid() + "/root", realPath()));
+    } catch (IOException e) {
+      // Only root may look into a proxy that has finished its start.
+      return false;
+    }
+  }
+
   /// After a restart of the machine, any process may have the number.
   private boolean isProxy(ProcessStat stat) throws IOException {
     var words = ProcFs.arguments(stat.pid());
@@ -73,7 +94,7 @@ public record ProxyDirectory(Path path, Path journal) {
   /// Ends all proxies, and waits for that. No daemon may look after them.
   public void endAll() throws IOException {
     for (var signal : List.of(Signal.TERM, Signal.KILL)) {
-      var running = processes();
+      var running = withStarting();
       for (var each : running) {
         Signals.send(each, signal);
       }

@@ -267,6 +267,21 @@ class ProxyProcessTest {
   }
 
   @Test
+  void aProxyThatHasNoSocketYetIsEndedToo() throws Exception {
+    var pause = "-XX:+UnlockDiagnosticVMOptions -XX:+PauseAtStartup -XX:PauseAtStartupFile=";
+    var mesh = daemon(pause + node.resolve("paused"));
+    var _ = mesh.route(routing());
+    mesh.apply(table(service()));
+    Await.until("its JVM waits", () -> Files.exists(node.resolve("paused")));
+    assertThat(proxies()).isEmpty();
+    var starting = directory.withStarting();
+    assertThat(starting).hasSize(1);
+
+    directory.endAll();
+    assertThat(ProcFs.alive(starting.getFirst())).isFalse();
+  }
+
+  @Test
   void portsThatCannotBeServedAreReported() throws Exception {
     try (var _ = new ServerSocket(httpPort, 1, HERE)) {
       var mesh = daemon("-XX:+NoSuchOption");

@@ -36,8 +36,7 @@ case $command in
     cache=$daemon_cache jars=$all_jars flags="$daemon_flags $log -Djdk.serialFilter=$serializable $SKEIN_DAEMON_JAVA_OPTS"
     ;;
   whoami) cache=$client_cache jars=$client_jars flags=$whoami_flags ;;
-  dev) cache='' jars=$all_jars flags=$tool_flags ;;
-  chaos) cache='' jars=$all_jars:$chaos flags=$tool_flags ;;
+  dev | chaos) cache='' jars=$all_jars:$chaos flags=$tool_flags ;;
   *)
     cache=$client_cache jars=$client_jars flags="$client_flags -XX:-UsePerfData -Dskein.client=true"
     # Only a package has a resident client: builds and tests in a checkout must leave no process behind.

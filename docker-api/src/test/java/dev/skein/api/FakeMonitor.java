@@ -4,6 +4,7 @@ import dev.skein.api.backend.Monitor;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
+import dev.skein.proto.v1.LabPulse;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -24,6 +25,11 @@ final class FakeMonitor implements Monitor {
   @Override
   public AuditRecords audit(AuditQuery query) {
     return AuditRecords.newBuilder().addAllRecords(records).build();
+  }
+
+  @Override
+  public LabPulse pulse() {
+    return LabPulse.getDefaultInstance();
   }
 
   @Override

@@ -17,6 +17,7 @@ import dev.skein.node.support.MemberParts;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
+import dev.skein.proto.v1.LabPulse;
 import dev.skein.proto.v1.LocalNodeState;
 import java.io.IOException;
 import java.security.cert.X509Certificate;
@@ -189,6 +190,20 @@ final class NodeMonitor implements Monitor {
             "this node has no session with a leader"));
     checks.add(new Monitor.Check("raft", manager == null ? null : raftProblem(manager)));
     return checks;
+  }
+
+  @Override
+  public LabPulse pulse() {
+    var member = node.member();
+    var worker = member == null ? null : member.worker();
+    var manager = member == null ? null : member.manager().running();
+    var pulse = LabPulse.newBuilder().setConnected(worker != null && worker.isConnected());
+    if (manager != null) {
+      var raft = manager.raft();
+      pulse.setManager(true).setHearsLeader(RaftMetrics.hasLeader(raft));
+      pulse.setLeadingTerm(raft.isLeader() ? raft.term() : 0);
+    }
+    return pulse.build();
   }
 
   private static @Nullable String raftProblem(ManagerNode manager) {

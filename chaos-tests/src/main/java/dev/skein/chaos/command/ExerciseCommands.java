@@ -110,10 +110,7 @@ final class ExerciseCommands {
               var exercise = find(arguments.argument(0));
               var lab = Labs.of(context);
               if (exercise.isolated() && !lab.nodes().stream().allMatch(LabNode::isIsolated)) {
-                throw new FailureException(
-                    exercise.name()
-                        + " needs nodes with a network and a disk of their own; as root: skein dev"
-                        + " down, then: skein dev up --isolated");
+                throw new FailureException(needsIsolation(exercise));
               }
               var attempt = new Attempt(Labs.directory(context));
               if (RunLock.holder(Labs.directory(context)).isPresent()) {
@@ -129,7 +126,9 @@ final class ExerciseCommands {
               var now = context.now().toEpochMilli();
               attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
               BackgroundProctor.start(lab, attempt.directory());
-              show(context, exercise, victim, Scene.backup(lab));
+              var told = task(exercise, victim, Scene.backup(lab));
+              attempt.tell(told);
+              show(context, told);
               return ExitCode.SUCCESS;
             });
   }
@@ -143,21 +142,35 @@ final class ExerciseCommands {
     }
   }
 
-  private static void show(CommandContext context, Exercise exercise, String victim, Path backup) {
+  static String needsIsolation(Exercise exercise) {
+    return exercise.name()
+        + " needs nodes with a network and a disk of their own; as root: skein dev down, then:"
+        + " skein dev up --isolated";
+  }
+
+  private static Attempt.Told task(Exercise exercise, String victim, Path backup) {
+    var goal = exercise.goal().replace("$VICTIM", victim).replace("$BACKUP", backup.toString());
+    var customers =
+        "Customers use the service \"%s\" on port %d.".formatted(Scene.SHOP, Scene.PORT);
+    var diagnosis = new StringBuilder(exercise.diagnosis().question());
+    for (var i = 0; i < exercise.diagnosis().choices().size(); i++) {
+      diagnosis.append("\n    %c) %s".formatted('a' + i, exercise.diagnosis().choices().get(i)));
+    }
+    return new Attempt.Told(
+        exercise.name(),
+        String.join("\n\n", exercise.title(), goal, customers),
+        exercise.prediction().question(),
+        diagnosis.toString());
+  }
+
+  private static void show(CommandContext context, Attempt.Told task) {
     var out = context.out();
     out.println();
-    out.println(exercise.title());
+    out.println(task.text());
     out.println();
-    out.println(exercise.goal().replace("$VICTIM", victim).replace("$BACKUP", backup.toString()));
-    out.println();
-    out.println("Customers use the service \"%s\" on port %d.".formatted(Scene.SHOP, Scene.PORT));
-    out.println();
-    out.println("Predict first: " + exercise.prediction().question());
+    out.println("Predict first: " + task.prediction());
     out.println("    skein chaos exercise submit --predict NUMBER");
-    out.println("Find out: " + exercise.diagnosis().question());
-    for (var i = 0; i < exercise.diagnosis().choices().size(); i++) {
-      out.println("    %c) %s".formatted('a' + i, exercise.diagnosis().choices().get(i)));
-    }
+    out.println("Find out: " + task.diagnosis());
     out.println("When it is repaired:");
     out.println("    skein chaos exercise submit --diagnosis ANSWER");
   }

@@ -19,6 +19,8 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.time.Duration;
 import java.util.List;
 
@@ -111,8 +113,10 @@ final class Submission {
             answer != null && exercise.diagnosis().isRight(answer, last.victim()));
     var score = Score.of(evidence);
     attempt.score(new Scored(exercise.name(), begun.seed(), now, score.total(), score));
+    var result = result(exercise, last, score);
+    attempt.tell(new Attempt.Told(exercise.name(), result.strip(), "", ""));
     attempt.end();
-    show(context, exercise, last, score);
+    context.out().print(result);
     if (kept.isEmpty()) {
       context.println(
           "\nNo manager tells what is kept of the customers' orders, so only what was missed"
@@ -164,8 +168,9 @@ final class Submission {
     };
   }
 
-  private static void show(CommandContext context, Exercise exercise, Seen seen, Score score) {
-    var out = context.out();
+  private static String result(Exercise exercise, Seen seen, Score score) {
+    var text = new StringWriter();
+    var out = new PrintWriter(text);
     out.println("%d of 100 points".formatted(score.total()));
     out.print(
         Table.align(
@@ -186,5 +191,6 @@ final class Submission {
     }
     out.println();
     out.println(exercise.explanation());
+    return text.toString();
   }
 }

@@ -20,6 +20,7 @@ public final class Attempt {
   private static final String PREDICTION = "prediction";
   private static final String HINTS = "hints";
   private static final String SEEN = "seen.json";
+  private static final String TOLD = "told.json";
   private static final String OVER = "over";
   private static final String SCORES = "scores.jsonl";
   private static final int SCORES_MAX = 1_000;
@@ -87,6 +88,9 @@ public final class Attempt {
     static final Seen NOTHING = new Seen(0, "", false, 0, 0, 0, 0, 0, 0, 0, -1, "");
   }
 
+  /// What the participant was told last: the task with its questions, or the result without.
+  public record Told(String exercise, String text, String prediction, String diagnosis) {}
+
   /// An entry in the list of scores.
   public record Scored(String exercise, long seed, long atMillis, int total, Score score) {}
 
@@ -98,7 +102,7 @@ public final class Attempt {
   /// Starts an exercise, in place of any other.
   public void begin(Begun begun) throws IOException {
     Files.createDirectories(directory);
-    for (var file : List.of(PREDICTION, HINTS, SEEN, OVER)) {
+    for (var file : List.of(TOLD, PREDICTION, HINTS, SEEN, OVER)) {
       Files.deleteIfExists(directory.resolve(file));
     }
     write(BEGUN, GSON.toJson(begun));
@@ -114,6 +118,21 @@ public final class Attempt {
                 new FailureException(
                     "no exercise is under way; see: skein chaos exercise list, then: skein chaos"
                         + " exercise start NAME"));
+  }
+
+  /// Whether an exercise has begun and was not submitted.
+  public boolean isUnderWay() {
+    return Files.exists(directory.resolve(BEGUN));
+  }
+
+  /// Keeps a command's words for the page.
+  public void tell(Told told) throws IOException {
+    write(TOLD, GSON.toJson(told));
+  }
+
+  /// Empty before the first exercise.
+  public Optional<Told> told() throws IOException {
+    return read(TOLD, Told.class);
   }
 
   /// Ends the exercise after its submission.

@@ -3,9 +3,11 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.Isolation;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
+import dev.skein.proto.v1.LabView;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
@@ -51,6 +53,7 @@ class ChaosStoryTest {
   private static Path file;
   private static Laptop laptop;
   private static String networkBefore;
+  private static String upOutput;
 
   @BeforeAll
   static void start() throws Exception {
@@ -62,6 +65,7 @@ class ChaosStoryTest {
     var up =
         skein("dev up --isolated --managers 3 --workers 1 -- --label disk=ssd".split(" ")).ok();
     assertThat(up.err()).doesNotContain("Warning");
+    upOutput = up.text();
   }
 
   @AfterAll
@@ -122,13 +126,16 @@ class ChaosStoryTest {
         .contains("The leader dies", "--predict");
     assertThat(skein("chaos", "exercise", "submit").failed().text())
         .contains("the trouble has not begun");
-    skein("chaos", "exercise", "submit", "--predict", "3").ok();
+    // The page sees the exercise that the terminal has started, and answers for it.
+    assertThat(view("m2").getAttempt().getStage()).isEqualTo("predicting");
+    assertThat(lab("m2", "/submit --data '{\"Predict\":\"3\"}'")).contains("Written down");
     var dead = awaitDead();
+    var alive = dead.equals("m1") ? "m2" : "m1";
     assertThat(skein("chaos", "exercise", "submit", "--predict", "3").failed().err())
         .contains("too late");
     assertThat(skein("chaos", "exercise", "submit", "--diagnosis", dead).failed().text())
         .contains("Not yet");
-    skein("dev", "start", dead).ok();
+    assertThat(lab(alive, "/nodes/" + dead + "/start -X POST")).endsWith(" 200");
     var judged =
         Await.value(
             "the goal is reached",
@@ -145,7 +152,31 @@ class ChaosStoryTest {
     var score = JsonParser.parseString(scores).getAsJsonObject();
     assertThat(score.get("Exercise").getAsString()).isEqualTo("leader-dies");
     assertThat(score.get("Points").getAsInt()).isGreaterThanOrEqualTo(45);
-    assertThat(skein("chaos", "exercise", "submit").failed().err()).contains("no exercise");
+    assertThat(lab(dead, "/hint -X POST")).contains("no exercise is under way").endsWith(" 409");
+    assertThat(lab(dead, "/exercises/experiment.yaml/start -X POST")).endsWith(" 404");
+    // Also the manager that was dead shows what happened meanwhile.
+    var view = view(dead);
+    assertThat(view.getAttempt().getText()).contains("of 100 points");
+    assertThat(view.getTimelineList())
+        .extracting(moment -> moment.getName() + " " + moment.getState())
+        .containsSubsequence(dead + " killed", "cluster leader")
+        .containsSubsequence(dead + " killed", dead + " joining");
+  }
+
+  /// The answer of an operation of the lab, and its status.
+  ///
+  /// @param rest what follows the lab's path in curl's command line
+  private static String lab(String node, String rest) throws IOException, InterruptedException {
+    var socket = root.resolve(node).resolve("skein.sock");
+    var curl = "curl --silent --noproxy '*' --write-out ' %{http_code}' --unix-socket " + socket;
+    return laptop.onHost(curl + " http://localhost/skein/v1/lab" + rest).ok().text();
+  }
+
+  private static LabView view(String node) throws IOException, InterruptedException {
+    var answer = lab(node, "");
+    assertThat(answer).endsWith(" 200");
+    var json = JsonParser.parseString(answer.substring(0, answer.lastIndexOf(' ')));
+    return TypedClient.read(json, LabView.getDefaultInstance());
   }
 
   /// Waits for a node whose daemon is down, and returns its name.
@@ -234,6 +265,39 @@ class ChaosStoryTest {
 
   @Test
   @Order(6)
+  void thePageAnswersAtItsAddressWithoutTheFirstManager() throws Exception {
+    if (upOutput.contains("left out")) {
+      assertThat(upOutput).contains("Node.js 20", "npm");
+      return;
+    }
+    // The laptop's network is new, so the usual port is free.
+    var page = "http://skein.localhost:7080";
+    assertThat(upOutput).contains(page + "/#code=");
+    var link = skein("dashboard").ok().text();
+    assertThat(link).startsWith(page + "/#code=");
+    var logIn =
+        "curl --silent --noproxy '*' -H 'Origin: %s' --json '{\"Code\":\"%s\"}' %1$s/skein/v1/session"
+            .formatted(page, link.substring(link.indexOf('=') + 1));
+    Await.soon(
+        "the link logs in", () -> assertThat(laptop.onHost(logIn).ok().text()).contains("\"Key\""));
+  }
+
+  @Test
+  @Order(7)
+  void theLabOutlivesTheQuorumAndKeepsTheLastManager() throws Exception {
+    // m1 is dead already, and m2 answers before it dies.
+    assertThat(lab("m2", "/nodes/m2/kill -X POST")).endsWith(" 200");
+    Await.soon(
+        "the timeline has no quorum",
+        () ->
+            assertThat(view("m3").getTimelineList())
+                .extracting(moment -> moment.getName() + " " + moment.getState())
+                .containsSubsequence("m2 killed", "cluster no quorum"));
+    assertThat(lab("m3", "/nodes/m3/kill -X POST")).contains("last manager").endsWith(" 409");
+  }
+
+  @Test
+  @Order(8)
   void noTraceStaysEvenIfTheClustersOwnProcessesHaveCrashed() throws Exception {
     for (var process : List.of("gateway", "m2/containerd")) {
       ProcessStamp.read(root.resolve(process).resolve("pid")).orElseThrow().destroyForcibly();

@@ -1,5 +1,7 @@
 package dev.skein.cli.dev;
 
+import static java.util.Objects.requireNonNullElse;
+
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
@@ -11,6 +13,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.process.Programs;
 import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.proto.v1.LabPulse;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.BindException;
@@ -20,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -91,6 +95,18 @@ public final class DevCluster {
         Comparator.comparing((DevNode node) -> !node.isManager())
             .thenComparingInt(node -> Integer.parseInt(node.name().substring(1))));
     return nodes;
+  }
+
+  /// The nodes that answer as managers, whatever they began as.
+  static Map<DevNode, LabPulse> managers(Path root) throws IOException {
+    var managers = new LinkedHashMap<DevNode, LabPulse>();
+    for (var node : nodes(root)) {
+      var pulse = node.state().equals("running") ? node.pulse() : null;
+      if (pulse != null && pulse.getManager()) {
+        managers.put(node, pulse);
+      }
+    }
+    return managers;
   }
 
   /// The node with this name.
@@ -242,7 +258,11 @@ public final class DevCluster {
 
   /// Starts the gateway unless it runs.
   private void startGateway(DevNode node) throws IOException {
-    Gateway.start(root, node.ownEnvironment());
+    var environment = node.ownEnvironment();
+    environment.put("SKEIN_LAUNCHER", requireNonNullElse(launcher, ""));
+    // Nobody would see a build that the page has caused.
+    environment.put("SKEIN_NO_BUILD", "1");
+    Gateway.start(root, environment);
     await(
         START_SECONDS,
         "the gateway does not start; its log is below " + root,
@@ -293,6 +313,19 @@ public final class DevCluster {
       startGateway(node);
     }
     awaitAnswer(node);
+  }
+
+  /// Ends a node's daemon, proxy and tasks at once, and waits for that.
+  void kill(DevNode node) throws IOException {
+    await(
+        STOP_SECONDS,
+        node.name() + " does not end",
+        () -> {
+          // A task or a proxy may have started while its daemon was being killed.
+          var hadEnded = node.process().isEmpty();
+          node.signalAll("KILL");
+          return hadEnded;
+        });
   }
 
   private void start(DevNode node) throws IOException {
@@ -372,9 +405,8 @@ public final class DevCluster {
         STOP_SECONDS,
         node.name() + " does not end",
         () -> {
-          // A task may have started while its daemon was being killed.
-          node.signalAll("KILL");
-          return node.process().isEmpty() && TaskProcesses.of(node.data()).isEmpty();
+          kill(node);
+          return TaskProcesses.of(node.data()).isEmpty();
         });
     node.delete();
   }

@@ -2,7 +2,10 @@ package dev.skein.cli.dev;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.api.route.system.LabRoutes;
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
+import dev.skein.cli.command.system.DashboardCommand;
 import dev.skein.cli.daemon.DaemonCommand;
 import dev.skein.cli.dev.DevCluster.Layout;
 import dev.skein.cli.format.Table;
@@ -39,6 +42,8 @@ public final class DevCommands implements CommandProvider {
   private static final long WORKERS_DEFAULT = 2;
   private static final int OTHER_HTTP_PORT = 8880;
   private static final int OTHER_HTTPS_PORT = 8443;
+  private static final List<String> OWN_OPTIONS =
+      List.of("socket", "data-root", "hostname", "dashboard-listen", "purge", "force-new-cluster");
 
   @Override
   public String name() {
@@ -55,7 +60,7 @@ public final class DevCommands implements CommandProvider {
             new Entry(
                 "kill",
                 "Kill a node's daemon and tasks, as if its power failed",
-                () -> onNode("kill", "Kill", DevCommands::kill)),
+                () -> onNode("kill", "Kill", DevCluster::kill)),
             new Entry(
                 "start",
                 "Start a node that was killed",
@@ -118,10 +123,11 @@ public final class DevCommands implements CommandProvider {
               try (var ports = new RoutePorts()) {
                 routing.setHttpPort(ports.choose(Routes.HTTP_PORT, OTHER_HTTP_PORT));
                 routing.setHttpsPort(ports.choose(Routes.HTTPS_PORT, OTHER_HTTPS_PORT));
+                var page = ports.choose(PagePort.USUAL, PagePort.USUAL + 1);
                 var spec = new JsonObject();
                 spec.add("Routing", ProtoJson.toJson(routing.build()));
                 cluster.up(
-                    managers, workers, layout, spec, node -> prepare(context, node, options));
+                    managers, workers, layout, spec, node -> prepare(context, node, options, page));
               }
               show(context, cluster);
               if (layout == Layout.CONNECTED) {
@@ -133,6 +139,7 @@ public final class DevCommands implements CommandProvider {
               context.println(
                   "Routes answer at:     https://NAME.localhost:%d and http://NAME.localhost:%d"
                       .formatted(routing.getHttpsPort(), routing.getHttpPort()));
+              tellOfPage(context, cluster);
               tellHowToUse(context, cluster);
               return ExitCode.SUCCESS;
             });
@@ -144,7 +151,7 @@ public final class DevCommands implements CommandProvider {
       throw new UsageException(
           "\"%s\" is no option of 'skein daemon'".formatted(parsed.argument(0)));
     }
-    for (var own : List.of("socket", "data-root", "hostname", "purge", "force-new-cluster")) {
+    for (var own : OWN_OPTIONS) {
       if (parsed.has(own)) {
         throw new UsageException("--" + own + " can't be given to all nodes of a local cluster");
       }
@@ -153,9 +160,16 @@ public final class DevCommands implements CommandProvider {
   }
 
   private static Map<String, String> prepare(
-      CommandContext context, DevNode node, List<String> options) throws IOException {
-    Files.write(node.optionsFile(), options);
+      CommandContext context, DevNode node, List<String> options, int pagePort) throws IOException {
+    var root = DevCluster.of(context).root();
+    PagePort.remember(root, pagePort);
+    // A worker too, because it may be promoted.
+    var page = PagePort.at(node, pagePort).address().getAddress().getHostAddress();
+    var words = new ArrayList<>(List.of("--dashboard-listen", page + ":" + pagePort));
+    words.addAll(options);
+    Files.write(node.optionsFile(), words);
     var variables = new HashMap<>(HostServices.proxyVariables(context.environment()));
+    variables.put(LabRoutes.SOCKET_VARIABLE, LabSocket.path(root).toString());
     if (node.isIsolated() && NodeContainerd.isInstalled() && !namesContainerd(context)) {
       variables.putAll(new NodeContainerd(node).create());
     }
@@ -179,6 +193,17 @@ public final class DevCommands implements CommandProvider {
       context.warn(
           "the nodes can't run containers: apt-get install containerd runc, then create the cluster"
               + " again");
+    }
+  }
+
+  private static void tellOfPage(CommandContext context, DevCluster cluster) throws IOException {
+    try (var client = cluster.reachable().client()) {
+      var link = DashboardCommand.link(context, client, client.endpoint(), null);
+      context.println("Dashboard:            " + link);
+      context.println("                      The link works once. For another: skein dashboard");
+    } catch (ApiException e) {
+      // The cluster is of use without its page.
+      context.println(String.valueOf(e.getMessage()));
     }
   }
 
@@ -274,10 +299,5 @@ public final class DevCommands implements CommandProvider {
               }
               return ExitCode.SUCCESS;
             });
-  }
-
-  private static void kill(DevCluster cluster, DevNode node) throws IOException {
-    node.signalAll("KILL");
-    cluster.await(10, node.name() + " does not end", () -> node.process().isEmpty());
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.TypedClient;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Awaiting;
@@ -10,6 +11,7 @@ import dev.skein.host.process.ProcessStat;
 import dev.skein.model.Defaults;
 import dev.skein.node.directory.DaemonProcess;
 import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.proto.v1.LabPulse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// A node of the local cluster: a directory with its daemon's files and, while it runs, the
 /// daemon's process. Every process that opens the directory sees the same node.
@@ -32,6 +35,7 @@ public record DevNode(String name, String address, Path directory) {
   public static final int PORT = Defaults.RPC_PORT;
 
   private static final int ANSWER_SECONDS = 30;
+  private static final int PULSE_SECONDS = 3;
 
   public Path socket() {
     return directory.resolve("skein.sock");
@@ -64,6 +68,16 @@ public record DevNode(String name, String address, Path directory) {
 
   public EngineClient client() {
     return new EngineClient(new Endpoint.Unix(socket().toString()), null, ANSWER_SECONDS);
+  }
+
+  /// Its place in the Raft group; null if its daemon does not answer soon.
+  @Nullable LabPulse pulse() {
+    try (var client =
+        new EngineClient(new Endpoint.Unix(socket().toString()), null, PULSE_SECONDS)) {
+      return new TypedClient(client).get("/skein/v1/lab/pulse", LabPulse.getDefaultInstance());
+    } catch (IOException e) {
+      return null;
+    }
   }
 
   /// `host:port` for its RPCs.
@@ -230,6 +244,16 @@ public record DevNode(String name, String address, Path directory) {
       return "stopped";
     }
     return stateOf(process.get()) == 'T' ? "paused" : "running";
+  }
+
+  /// The state of a daemon that was found before, at the cost of one small read. It counts as
+  /// stopped from the moment of the kill, while its threads are still ending.
+  static String state(ProcessHandle daemon) {
+    return switch (stateOf(daemon)) {
+      case 'X', 'Z' -> "stopped";
+      case 'T' -> "paused";
+      default -> "running";
+    };
   }
 
   /// Waits until a process has ended and released its files, and tells whether it has.

@@ -5,6 +5,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.Inet4Address;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.net.ProtocolFamily;
@@ -36,6 +37,9 @@ final class Relay {
 
   private static final int FLOW_MILLIS = 60_000;
   private static final int DATAGRAM_BYTES = 65_535;
+
+  static final List<InetAddress> LOCALHOST =
+      List.of(InetAddress.ofLiteral("127.0.0.1"), InetAddress.ofLiteral("::1"));
 
   private Relay() {}
 
@@ -211,11 +215,12 @@ final class Relay {
 
   /// Work for one client.
   @FunctionalInterface
-  private interface Work {
+  interface Work {
     void run() throws IOException;
   }
 
-  private static void repeat(Channel server, Work work) {
+  /// Does the work on a thread of its own for as long as the server is open.
+  static void repeat(Channel server, Work work) {
     Thread.startVirtualThread(
         () -> {
           while (server.isOpen()) {

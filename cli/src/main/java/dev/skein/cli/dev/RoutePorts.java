@@ -33,7 +33,7 @@ final class RoutePorts implements AutoCloseable {
         // It needs root, or a program listens there, or another cluster has reserved it.
       }
     }
-    throw new FailureException("no port from " + otherwise + " on is free for the routes");
+    throw new FailureException("no port from " + otherwise + " on is free");
   }
 
   /// Reserves a port that the cluster has already.

@@ -4,6 +4,7 @@ import dev.skein.model.AuditLog;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.AuditRecords;
+import dev.skein.proto.v1.LabPulse;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,9 @@ public interface Monitor {
 
   /// The checks that pass while the node does its part in a swarm.
   List<Check> readiness();
+
+  /// This daemon's place in the Raft group, from memory.
+  LabPulse pulse();
 
   /// Appends to this node's audit log; see [AuditLog#record].
   void record(AuditRecord.Builder record);

@@ -119,7 +119,7 @@ public final class RouteTable {
     table.addAll(new UserRoutes(client).operations());
     table.addAll(new TokenRoutes(client).operations());
     var lab = System.getenv(LabRoutes.SOCKET_VARIABLE);
-    table.addAll(new LabRoutes(lab, node, monitor, gateway::principal).operations());
+    table.addAll(new LabRoutes(lab, node, monitor).operations());
     table.addAll(new RearrangeRoutes(client).operations());
     table.addAll(new SkeinRoutes(config, client, node, host, clock.instant()).operations());
     table.add(

@@ -1,7 +1,6 @@
 package dev.skein.api.route.system;
 
 import static dev.skein.api.operation.Access.ADMIN;
-import static dev.skein.api.operation.Access.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.LocalNode;
@@ -12,10 +11,9 @@ import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.LabAnswer;
 import dev.skein.proto.v1.LabCall;
 import dev.skein.proto.v1.LabOutput;
+import dev.skein.proto.v1.LabPulse;
 import dev.skein.proto.v1.LabReply;
 import dev.skein.proto.v1.LabView;
-import dev.skein.proto.v1.Principal;
-import dev.skein.proto.v1.UserRole;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -27,25 +25,25 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// `/skein/v1/lab`: a local cluster as a laboratory. The cluster's gateway does the work, because
 /// it outlives every node. No leader is needed.
 ///
 /// @param socket the gateway's; null unless this daemon is a node of a local cluster
-public record LabRoutes(
-    @Nullable String socket, LocalNode node, Monitor monitor, Supplier<Principal> caller) {
+public record LabRoutes(@Nullable String socket, LocalNode node, Monitor monitor) {
   /// The variable with which `skein dev up` names the socket.
   public static final String SOCKET_VARIABLE = "SKEIN_LAB_SOCKET";
 
-  private static final Duration VIEW_WITHIN = Duration.ofSeconds(10);
+  private static final Duration VIEW_WITHIN = Duration.ofSeconds(30);
   private static final Duration COMMAND_WITHIN = Duration.ofMinutes(6);
   private static final Duration LAST_ANSWER_WITHIN = Duration.ofSeconds(2);
 
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("GET /skein/v1/lab", "lab.inspect", VIEW).answers(LabView.class, _ -> view()),
+        operation("GET /skein/v1/lab", "lab.inspect", ADMIN).answers(LabView.class, _ -> view()),
+        operation("GET /skein/v1/lab/pulse", "lab.pulse", ADMIN)
+            .answers(LabPulse.class, _ -> monitor.pulse()),
         operation("POST /skein/v1/lab/nodes/{name}/kill", "lab.node.kill", ADMIN)
             .answers(LabOutput.class, this::kill),
         operation("POST /skein/v1/lab/nodes/{name}/start", "lab.node.start", ADMIN)
@@ -65,10 +63,6 @@ public record LabRoutes(
   }
 
   private LabView view() throws InterruptedException {
-    var principal = caller.get();
-    if (principal.getRole() == UserRole.USER_ROLE_DEPLOYER || principal.getStacksCount() > 0) {
-      throw ApiException.notFound("the lab is for admins, and for viewers of the whole cluster");
-    }
     return ask(LabCall.newBuilder().setView(true).build(), VIEW_WITHIN).getView();
   }
 

@@ -1,0 +1,46 @@
+package dev.skein.chaos.command;
+
+import dev.skein.chaos.exercise.Attempt;
+import dev.skein.chaos.exercise.Exercise;
+import dev.skein.chaos.exercise.Exercises;
+import dev.skein.cli.dev.DevCluster;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.cli.dev.ExerciseBoard;
+import dev.skein.proto.v1.LabView;
+import java.io.IOException;
+import java.util.List;
+
+/// Describes the exercises to the page, from the files that the commands keep.
+public final class PageBoard implements ExerciseBoard {
+  private final List<Exercise> exercises;
+
+  public PageBoard() throws IOException {
+    exercises = Exercises.all();
+  }
+
+  @Override
+  public LabView.Builder describe(DevCluster cluster) throws IOException {
+    var view = LabView.newBuilder();
+    var isIsolated = cluster.nodes().stream().allMatch(DevNode::isIsolated);
+    for (var exercise : exercises) {
+      view.addExercisesBuilder()
+          .setName(exercise.name())
+          .setTitle(exercise.title())
+          .setObstacle(
+              exercise.isolated() && !isIsolated ? ExerciseCommands.needsIsolation(exercise) : "");
+    }
+    var attempt = new Attempt(cluster.root().resolve("chaos"));
+    var told = attempt.told().orElse(null);
+    if (told != null) {
+      var shown = view.getAttemptBuilder().setName(told.exercise()).setText(told.text());
+      if (!attempt.isUnderWay()) {
+        shown.setStage("ended");
+      } else if (Double.isNaN(attempt.prediction()) && attempt.seen().struckMillis() == 0) {
+        shown.setStage("predicting").setQuestion(told.prediction());
+      } else {
+        shown.setStage("repairing").setQuestion(told.diagnosis());
+      }
+    }
+    return view;
+  }
+}

@@ -164,11 +164,6 @@ public final class EventLog implements AutoCloseable {
     return new Cursor(position, index);
   }
 
-  /// The kept events, the oldest first.
-  public synchronized List<Event> kept() {
-    return List.copyOf(events);
-  }
-
   /// Starts at the oldest kept event.
   public synchronized Cursor fromOldest() {
     return new Cursor(added - events.size(), 0);

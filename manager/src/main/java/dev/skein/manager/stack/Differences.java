@@ -1,13 +1,11 @@
 package dev.skein.manager.stack;
 
-import com.google.protobuf.Message;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.RevisionView;
-import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackAction;
@@ -26,23 +24,10 @@ import java.util.function.Function;
 public final class Differences {
   private Differences() {}
 
-  /// The fields that are set, as differences from an empty message.
-  public static List<FieldChange> fields(Message message) {
-    return SpecDiff.between(message.getDefaultInstanceForType(), message);
-  }
-
-  /// The spec with the names of its networks in place of their ids.
-  public static ServiceSpec withNetworkNames(ClusterState state, ServiceSpec spec) {
-    return Definitions.withNetworkNames(state, spec);
-  }
-
-  /// Empty without a previous spec.
-  public static List<FieldChange> ofLastUpdate(ClusterState state, Service service) {
-    return service.hasPreviousSpec()
-        ? SpecDiff.between(
-            withNetworkNames(state, service.getPreviousSpec()),
-            withNetworkNames(state, service.getSpec()))
-        : List.of();
+  /// With the names of networks in place of their ids.
+  public static List<FieldChange> between(ClusterState state, ServiceSpec was, ServiceSpec is) {
+    return SpecDiff.between(
+        Definitions.withNetworkNames(state, was), Definitions.withNetworkNames(state, is));
   }
 
   /// Compares a revision's definition with that of the revision before it.

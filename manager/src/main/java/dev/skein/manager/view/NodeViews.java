@@ -14,6 +14,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRow;
@@ -26,7 +27,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 /// Nodes. Their tallies count only the tasks that the caller sees.
@@ -67,7 +67,7 @@ final class NodeViews {
         row.getName(),
         row.getCondition(),
         node.getUpdatedAt(),
-        row::getLoad,
+        () -> survey.load(node),
         () ->
             Stream.concat(
                 Stream.of(row.getAddress(), row.getRole(), row.getState()),
@@ -82,7 +82,7 @@ final class NodeViews {
         .putAllLabels(node.getSpec().getLabelsMap())
         .addAllFacts(Facts.of(survey.sight.redacted(node)))
         .addAllProblems(problems(node))
-        .addAllEvents(timeline.ofNode(node))
+        .addAllEvents(timeline.of(survey, "node.id", node.getId()))
         .build();
   }
 
@@ -109,7 +109,7 @@ final class NodeViews {
             .setVersion(node.getDescription().getEngine().getEngineVersion())
             .setTasks(tasks.getOrDefault(node.getId(), new Conditions()).tally())
             .setCapacity(Survey.load(resources.getNanoCpus(), resources.getMemoryBytes()));
-    Optional.ofNullable(survey.load(node)).ifPresent(row::setLoad);
+    survey.load(node).ifPresent(row::setLoad);
     return row.build();
   }
 
@@ -154,9 +154,9 @@ final class NodeViews {
     if (!node.getManagerProblem().isEmpty()) {
       texts.add("Node %s is not a manager yet: %s.".formatted(name, node.getManagerProblem()));
     }
-    var load = survey.load(node);
+    var used = survey.load(node).map(Load::getMemoryBytes).orElse(0L);
     var memory = node.getDescription().getResources().getMemoryBytes();
-    if (load != null && memory > 0 && load.getMemoryBytes() > memory * MEMORY_SHARE_MAX) {
+    if (memory > 0 && used > memory * MEMORY_SHARE_MAX) {
       texts.add("Node " + name + " is nearly out of memory. See \"skein node top " + name + "\".");
     }
     var cluster = survey.state.cluster();

@@ -3,14 +3,13 @@ package dev.skein.manager.view;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.CertificateStatus;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.explain.RouteProblems;
-import dev.skein.manager.rpc.Answer;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Condition;
@@ -21,7 +20,6 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Rollout;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.UpgradeState;
-import io.grpc.StatusException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -45,21 +43,18 @@ final class Overviews {
   private final Survey survey;
   private final Overview.Builder overview = Overview.newBuilder();
   private final List<Found> problems = new ArrayList<>();
-  private final List<Begun> rollouts = new ArrayList<>();
+  private final List<Rollout> rollouts = new ArrayList<>();
   private final Set<String> deploying = new HashSet<>();
 
   private record Found(
       boolean isCause, String kind, String name, Condition condition, Supplier<String> text) {}
 
-  private record Begun(Timestamp at, Answer.Work<Rollout> rollout) {}
-
   private Overviews(Survey survey) {
     this.survey = survey;
   }
 
-  static Overview of(Survey survey, Timeline timeline)
-      throws StatusException, InterruptedException {
-    return new Overviews(survey).answer().addAllEvents(timeline.all()).build();
+  static Overview of(Survey survey, Timeline timeline) throws Rejection {
+    return new Overviews(survey).answer().addAllEvents(timeline.all(survey)).build();
   }
 
   static Problem problem(String kind, String name, Condition condition, String text) {
@@ -71,49 +66,36 @@ final class Overviews {
         .build();
   }
 
-  private Overview.Builder answer() throws StatusException, InterruptedException {
-    cluster(Lookup.cluster(survey.state));
+  private Overview.Builder answer() throws Rejection {
+    cluster(survey.sight.redacted(Lookup.cluster(survey.state)));
     nodes();
     stacks();
     services();
-    problems.stream()
-        .sorted(WORST_FIRST)
-        .limit(PROBLEMS_MAX)
-        .forEach(
-            each ->
-                overview.addProblems(
-                    problem(each.kind, each.name, each.condition, each.text.get())));
-    rollouts.sort((a, b) -> Times.compare(b.at, a.at));
-    for (var begun : rollouts.subList(0, Math.min(rollouts.size(), ROLLOUTS_MAX))) {
-      overview.addRollouts(begun.rollout.call());
+    for (var each : problems.stream().sorted(WORST_FIRST).limit(PROBLEMS_MAX).toList()) {
+      overview.addProblems(problem(each.kind, each.name, each.condition, each.text.get()));
     }
+    rollouts.sort((a, b) -> Times.compare(b.getStartedAt(), a.getStartedAt()));
+    overview.addAllRollouts(rollouts.stream().limit(ROLLOUTS_MAX).toList());
     return overview.setProblemCount(problems.size()).setRolloutCount(rollouts.size());
   }
 
-  private void found(String kind, String name, Condition condition, Supplier<String> text) {
-    problems.add(new Found(false, kind, name, condition, text));
+  private void found(String kind, String name, Condition condition, String text) {
+    problems.add(new Found(false, kind, name, condition, () -> text));
   }
 
   private void cluster(Cluster cluster) {
     overview.setClusterName(cluster.getSpec().getName());
-    if (!survey.sight.isAdmin()) {
-      return;
-    }
     var error = cluster.getBackupStatus().getError();
     if (cluster.getSpec().hasBackup() && !error.isEmpty()) {
       found(
           "cluster",
           "backup",
           CONDITION_DEGRADED,
-          () -> "The last scheduled backup failed: " + error + ".");
+          "The last scheduled backup failed: " + error + ".");
     }
-    var upgrade = cluster.getUpgrade();
-    if (upgrade.getState() == UpgradeState.UPGRADE_STATE_STOPPED) {
-      found(
-          "cluster",
-          "upgrade",
-          CONDITION_DEGRADED,
-          () -> "The upgrade is not complete: " + upgrade.getMessage() + ".");
+    if (cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED) {
+      var text = "The upgrade is not complete: " + cluster.getUpgrade().getMessage() + ".";
+      found("cluster", "upgrade", CONDITION_DEGRADED, text);
     }
   }
 
@@ -128,8 +110,7 @@ final class Overviews {
       rows.add(row);
       conditions.add(row.getCondition());
       var isLost = Lineage.isDown(node) || row.getState().equals("unreachable");
-      for (var each :
-          Conditions.isBad(row.getCondition()) ? views.problems(node) : List.<Problem>of()) {
+      for (var each : views.problems(node)) {
         problems.add(new Found(isLost, "node", each.getName(), each.getCondition(), each::getText));
       }
       if (node.hasManagerStatus()) {
@@ -158,30 +139,31 @@ final class Overviews {
     var quorum = managers / 2 + 1;
     overview.setManagers(managers).setManagersReachable(reachable).setQuorum(quorum);
     if (reachable < managers && reachable <= quorum) {
-      Supplier<String> text =
-          () ->
-              "%d of %d managers answer, so the next failure loses the quorum. Bring back the others before you restart one."
-                  .formatted(reachable, managers);
-      problems.add(new Found(true, "cluster", "quorum", CONDITION_DEGRADED, text));
+      var text =
+          reachable
+              + " of "
+              + managers
+              + " managers answer, so the next failure loses the quorum."
+              + " Bring back the others before you restart one.";
+      problems.add(new Found(true, "cluster", "quorum", CONDITION_DEGRADED, () -> text));
     }
   }
 
-  private void stacks() {
+  private void stacks() throws Rejection {
     var views = new StackSummaries(survey);
     for (var stack : views.recorded().toList()) {
       var name = stack.getSpec().getName();
       var latest = Stacks.latest(stack);
       if (Stacks.isDeploying(stack)) {
         deploying.add(name);
-        rollouts.add(new Begun(latest.getCreatedAt(), () -> views.rollout(stack)));
+        rollouts.add(views.rollout(stack));
       } else if (latest.getState() == DeploymentState.DEPLOYMENT_STATE_FAILED) {
+        var why = survey.sentence(stack, latest.getMessage());
         found(
             "stack",
             name,
             CONDITION_FAILING,
-            () ->
-                "Revision %d failed: %s."
-                    .formatted(latest.getNumber(), survey.sentence(stack, latest.getMessage())));
+            "Revision " + latest.getNumber() + " failed: " + why + ".");
       }
     }
   }
@@ -192,31 +174,25 @@ final class Overviews {
     var routes = new ArrayList<Route>();
     for (var service : survey.services().toList()) {
       var standing = survey.standing(service);
+      var name = service.getSpec().getName();
       conditions.add(standing.condition);
       overview.setRunningTasks(overview.getRunningTasks() + standing.running());
       overview.setWantedTasks(overview.getWantedTasks() + standing.wanted);
       if (Conditions.isBad(standing.condition)) {
-        found(
-            "service",
-            service.getSpec().getName(),
-            standing.condition,
-            () -> views.reason(standing));
+        problems.add(
+            new Found(false, "service", name, standing.condition, () -> views.reason(standing)));
       }
       if ((Updates.isRolling(service) || Standing.isPaused(service))
           && !deploying.contains(Survey.stack(service))) {
-        rollouts.add(
-            new Begun(service.getUpdateStatus().getStartedAt(), () -> views.rollout(standing)));
+        rollouts.add(views.rollout(standing));
       }
       routes.addAll(service.getSpec().getRoutesList());
     }
     overview.setServiceTally(conditions.tally());
     for (var problem : RouteProblems.of(survey.state, routes, survey.now)) {
       var hasFailed = problem.health() == CertificateStatus.Health.FAILED;
-      found(
-          "route",
-          "routes",
-          hasFailed ? CONDITION_FAILING : CONDITION_DEGRADED,
-          () -> problem.text() + ".");
+      var condition = hasFailed ? CONDITION_FAILING : CONDITION_DEGRADED;
+      found("route", "routes", condition, problem.text() + ".");
     }
   }
 }

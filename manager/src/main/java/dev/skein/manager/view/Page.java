@@ -8,14 +8,10 @@ import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Tally;
 import dev.skein.proto.v1.ViewQuery;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Objects;
-import java.util.function.Function;
+import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// The rows that a query asks for.
 ///
@@ -32,28 +28,34 @@ record Page<R>(List<R> rows, int total, Tally tally) {
       String name,
       Condition condition,
       Timestamp updated,
-      Supplier<@Nullable Load> load,
+      Supplier<Optional<Load>> load,
       Supplier<Stream<String>> words,
       Supplier<R> row) {}
+
+  /// An entry with what it is sorted by: first the rank, then the key.
+  private record Ranked<R>(long rank, String key, Entry<R> entry) {}
 
   /// @param entries equal ones keep this order
   static <R> Page<R> of(Stream<Entry<R>> entries, ViewQuery query) {
     var search = LetterCase.lower(query.getSearch());
+    var sort = query.getSort().replaceFirst("^-", "");
+    var sign = query.getSort().startsWith("-") ? -1 : 1;
     var conditions = new Conditions();
-    var found = new ArrayList<Entry<R>>();
+    var found = new ArrayList<Ranked<R>>();
     for (var entry : entries.filter(each -> search.isEmpty() || matches(each, search)).toList()) {
       conditions.add(entry.condition);
       if (query.getConditionsCount() == 0 || query.getConditionsList().contains(entry.condition)) {
-        found.add(entry);
+        found.add(new Ranked<>(sign * rank(entry, sort), Words.sortKey(entry.name), entry));
       }
     }
-    found.sort(order(query.getSort()));
+    found.sort((a, b) -> a.rank == b.rank ? a.key.compareTo(b.key) : Long.compare(a.rank, b.rank));
     var rows =
-        found.stream()
-            .skip(Integer.toUnsignedLong(query.getOffset()))
-            .limit(query.getLimit() == 0 ? ROWS : Math.clamp(query.getLimit(), 1, ROWS_MAX))
-            .map(entry -> entry.row.get())
-            .toList();
+        (query.getSort().equals("-name") ? found.reversed() : found)
+            .stream()
+                .skip(Integer.toUnsignedLong(query.getOffset()))
+                .limit(query.getLimit() == 0 ? ROWS : Math.clamp(query.getLimit(), 1, ROWS_MAX))
+                .map(each -> each.entry.row.get())
+                .toList();
     return new Page<>(rows, found.size(), conditions.tally());
   }
 
@@ -62,22 +64,13 @@ record Page<R>(List<R> rows, int total, Tally tally) {
         || entry.words.get().anyMatch(word -> LetterCase.lower(word).contains(search));
   }
 
-  private static <R> Comparator<Entry<R>> order(String sort) {
-    var loads = new IdentityHashMap<Entry<R>, Load>();
-    Function<Entry<R>, Load> load =
-        entry ->
-            loads.computeIfAbsent(
-                entry,
-                _ -> Objects.requireNonNullElse(entry.load.get(), Load.getDefaultInstance()));
-    Comparator<Entry<R>> byName = (a, b) -> Words.compare(a.name, b.name);
-    Comparator<Entry<R>> order =
-        switch (sort.startsWith("-") ? sort.substring(1) : sort) {
-          case "condition" -> Comparator.comparingInt(entry -> Conditions.rank(entry.condition));
-          case "cpu" -> Comparator.comparingLong(entry -> -load.apply(entry).getNanoCpus());
-          case "memory" -> Comparator.comparingLong(entry -> -load.apply(entry).getMemoryBytes());
-          case "updated" -> (a, b) -> Times.compare(b.updated, a.updated);
-          default -> byName;
-        };
-    return (sort.startsWith("-") ? order.reversed() : order).thenComparing(byName);
+  private static long rank(Entry<?> entry, String sort) {
+    return switch (sort) {
+      case "condition" -> Conditions.rank(entry.condition);
+      case "cpu" -> -entry.load.get().map(Load::getNanoCpus).orElse(0L);
+      case "memory" -> -entry.load.get().map(Load::getMemoryBytes).orElse(0L);
+      case "updated" -> -Times.instant(entry.updated).toEpochMilli();
+      default -> 0;
+    };
   }
 }

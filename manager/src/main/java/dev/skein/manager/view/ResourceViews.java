@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeSet;
@@ -59,7 +60,7 @@ record ResourceViews(Survey survey) {
         row.getName(),
         CONDITION_UNSPECIFIED,
         row.getCreatedAt(),
-        () -> null,
+        Optional::empty,
         () -> Stream.of(row.getDetail()),
         row::build);
   }

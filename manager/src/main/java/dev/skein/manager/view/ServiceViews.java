@@ -12,11 +12,13 @@ import dev.skein.manager.query.explain.ServiceExplanation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.Differences;
 import dev.skein.model.Mode;
+import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.SharedVolumes;
 import dev.skein.proto.v1.ExplainServiceResponse;
-import dev.skein.proto.v1.Load;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Rollout;
 import dev.skein.proto.v1.RouteSummary;
 import dev.skein.proto.v1.Service;
@@ -29,9 +31,7 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.ViewQuery;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Services, with their rollouts and routes.
 record ServiceViews(Survey survey) {
@@ -42,17 +42,10 @@ record ServiceViews(Survey survey) {
 
   ServiceRows list(ViewQuery query) throws Rejection {
     var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
-    var entries =
-        survey
-            .services(query)
-            .map(survey::standing)
-            .filter(
-                each ->
-                    node.isEmpty()
-                        || each.tasks.stream()
-                            .anyMatch(rated -> rated.task().getNodeId().equals(node)))
-            .map(this::entry);
-    var page = Page.of(entries, query);
+    var standings = survey.services(query).map(survey::standing);
+    var page =
+        Page.of(
+            standings.filter(each -> node.isEmpty() || each.isOn(node)).map(this::entry), query);
     return ServiceRows.newBuilder()
         .addAllRows(page.rows())
         .setTotal(page.total())
@@ -66,28 +59,18 @@ record ServiceViews(Survey survey) {
         service.getSpec().getName(),
         standing.condition,
         service.getUpdatedAt(),
-        () -> load(service),
-        () ->
-            Stream.of(
-                    Stream.of(image(service.getSpec().getTaskTemplate())),
-                    addresses(service),
-                    labels(service))
-                .flatMap(words -> words),
+        () -> survey.load(List.of(service)),
+        () -> words(service),
         () -> row(standing));
   }
 
   /// A search must not find what the caller may not read.
-  private Stream<String> labels(Service service) {
-    return service.getSpec().getLabelsMap().entrySet().stream()
-        .map(
-            label ->
-                survey.sight.seesValues()
-                    ? label.getKey() + "=" + label.getValue()
-                    : label.getKey());
-  }
-
-  private @Nullable Load load(Service service) {
-    return survey.load(survey.state.tasksOfService(service.getId()));
+  private Stream<String> words(Service service) {
+    var words = Stream.<String>builder().add(image(service.getSpec().getTaskTemplate()));
+    var labels = service.getSpec().getLabelsMap();
+    labels.forEach(
+        (key, value) -> words.add(survey.sight.seesLabel(key) ? key + "=" + value : key));
+    return Stream.concat(words.build(), addresses(service));
   }
 
   private ServiceRow row(Standing standing) {
@@ -105,7 +88,7 @@ record ServiceViews(Survey survey) {
             .setSummary(standing.condition == CONDITION_HEALTHY ? "" : reason(standing))
             .addAllAddresses(addresses(service).limit(ADDRESSES_MAX).toList())
             .setUpdatedAt(service.getUpdatedAt());
-    Optional.ofNullable(load(service)).ifPresent(row::setLoad);
+    survey.load(List.of(service)).ifPresent(row::setLoad);
     return row.build();
   }
 
@@ -127,7 +110,15 @@ record ServiceViews(Survey survey) {
         service.getSpec().getRoutesList().stream().map(Routes::address),
         service.getEndpoint().getPortsList().stream()
             .filter(port -> !Endpoints.isHostMode(port) && port.getPublishedPort() != 0)
-            .map(Facts::port));
+            .map(ServiceViews::port));
+  }
+
+  /// As in `service ls`: `*:8080->80/tcp`.
+  private static String port(PortConfig port) {
+    var address = port.getHostAddr();
+    var where = address.isEmpty() ? "*" : address.contains(":") ? "[" + address + "]" : address;
+    var target = Ports.text(Ports.protocol(port), port.getTargetPort());
+    return where + ":" + port.getPublishedPort() + "->" + target;
   }
 
   /// The sentence of the service's explanation that tells best why it is not healthy.
@@ -170,43 +161,34 @@ record ServiceViews(Survey survey) {
             .setHasImage(RuntimeKind.of(spec.getTaskTemplate()).hasImage())
             .addAllFacts(Facts.of(survey.state, survey.sight.redacted(service)))
             .addAllRoutes(routes(List.of(service)))
-            .addAllEvents(timeline.ofService(service));
+            .addAllEvents(timeline.of(survey, "service.id", service.getId()));
     if (!Mode.of(spec).isPerNode() && !spec.hasAutoscale()) {
       view.setReplicas(SharedVolumes.tasks(spec));
     }
     if (service.getUpdateStatus().getState() != UpdateState.UPDATE_STATE_UNSPECIFIED) {
       view.setRollout(rollout(standing));
     }
-    Differences.ofLastUpdate(survey.state, service).stream()
-        .limit(CHANGES_MAX)
-        .forEach(change -> view.addChanges(survey.sight.redacted(change)));
+    if (service.hasPreviousSpec()) {
+      view.addAllChanges(shown(Differences.between(survey.state, service.getPreviousSpec(), spec)));
+    }
     return view.build();
   }
 
+  List<FieldChange> shown(List<FieldChange> changes) {
+    return changes.stream().limit(CHANGES_MAX).map(survey.sight::redacted).toList();
+  }
+
   /// Most waiting slots are refused for the same reasons, so only the first one lists them.
-  private ExplainServiceResponse.Builder explanation(Service service) {
-    var whole = ServiceExplanation.of(survey.state, service, survey.now);
-    var shown = whole.toBuilder().clearSentences().clearSlots();
-    Stream.concat(
-            whole.getSentencesList().stream(),
-            RouteProblems.sentences(survey.state, service, survey.now).stream())
-        .forEach(sentence -> shown.addSentences(survey.sentence(service, sentence)));
+  private ExplainServiceResponse explanation(Service service) {
+    var answer = ServiceExplanation.of(survey.state, service, survey.now).toBuilder();
+    answer.addAllSentences(RouteProblems.sentences(survey.state, service, survey.now));
     var isListed = false;
-    for (var slot : whole.getSlotsList()) {
-      var copy =
-          slot.toBuilder()
-              .clearRefusals()
-              .setSentence(survey.sentence(service, slot.getSentence()));
-      slot.getRefusalsList().stream()
-          .limit(isListed ? 0 : REFUSALS_MAX)
-          .forEach(
-              each ->
-                  copy.addRefusals(
-                      each.toBuilder().setReason(survey.sentence(service, each.getReason()))));
-      isListed |= slot.getRefusalsCount() > 0;
-      shown.addSlots(copy);
+    for (var slot : answer.getSlotsBuilderList()) {
+      var refusals = slot.getRefusalsList().stream().limit(isListed ? 0 : REFUSALS_MAX).toList();
+      slot.clearRefusals().addAllRefusals(refusals).setSentence(Words.timeless(slot.getSentence()));
+      isListed |= !refusals.isEmpty();
     }
-    return shown;
+    return survey.sight.redacted(service, answer.build());
   }
 
   Rollout rollout(Standing standing) {

@@ -14,7 +14,6 @@ import dev.skein.model.SharedVolumes;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DeploymentState;
-import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.RevisionView;
 import dev.skein.proto.v1.Rollout;
 import dev.skein.proto.v1.Service;
@@ -33,15 +32,12 @@ import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Stacks, including those that only Docker's client has deployed.
 record StackSummaries(Survey survey) {
-  private static final int FIELDS_MAX = 100;
-
   StackRows list(ViewQuery query) {
     var members = new TreeMap<String, List<Service>>();
     recorded().forEach(stack -> members.put(stack.getSpec().getName(), new ArrayList<>()));
@@ -93,19 +89,12 @@ record StackSummaries(Survey survey) {
         name,
         row.getCondition(),
         updated,
-        () -> load(services),
+        () -> survey.load(services),
         () -> services.stream().map(service -> service.getSpec().getName()),
         () -> {
-          Optional.ofNullable(load(services)).ifPresent(row::setLoad);
+          survey.load(services).ifPresent(row::setLoad);
           return row.build();
         });
-  }
-
-  private @Nullable Load load(List<Service> services) {
-    return survey.load(
-        services.stream()
-            .flatMap(each -> survey.state.tasksOfService(each.getId()).stream())
-            .toList());
   }
 
   private static Condition condition(Tally services, DeploymentState deployment) {
@@ -131,24 +120,21 @@ record StackSummaries(Survey survey) {
         StackView.newBuilder()
             .setStack(entry(name, services).row().get())
             .addAllRoutes(new ServiceViews(survey).routes(services))
-            .addAllEvents(timeline.ofStack(name));
+            .addAllEvents(timeline.ofStack(survey, name));
     if (stack != null) {
       view.setStatus(status(stack));
-      for (var revision : StackViews.history(survey.state, name).getRevisionsList().reversed()) {
-        view.addRevisions(
-            revision.toBuilder().setMessage(survey.sentence(stack, revision.getMessage())));
-      }
+      view.addAllRevisions(StackViews.history(survey.sight, name).getRevisionsList().reversed());
     }
     return view.build();
   }
 
   private StackStatus status(Stack stack) throws Rejection {
     var request = StackRequest.newBuilder().setName(stack.getSpec().getName()).build();
-    var status = StackViews.status(survey.state, request, survey.now).toBuilder();
-    status
-        .getServicesBuilderList()
-        .forEach(each -> each.setMessage(survey.sentence(stack, each.getMessage())));
-    return status.setMessage(survey.sentence(stack, status.getMessage())).build();
+    var status = StackViews.status(survey.sight, request, survey.now).toBuilder();
+    for (var service : status.getServicesBuilderList()) {
+      service.setMessage(Words.timeless(service.getMessage()));
+    }
+    return status.build();
   }
 
   /// Of a stack that deploys. The tasks of services that have yet to be created count too.
@@ -186,8 +172,7 @@ record StackSummaries(Survey survey) {
     }
     var view = Differences.ofRevision(survey.state, stack, query.getRevision()).toBuilder();
     for (var change : view.getChangesBuilderList()) {
-      var fields =
-          change.getFieldsList().stream().limit(FIELDS_MAX).map(survey.sight::redacted).toList();
+      var fields = new ServiceViews(survey).shown(change.getFieldsList());
       change.clearFields().addAllFields(fields);
     }
     return view.build();

@@ -7,6 +7,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.manager.fact.Jobs;
+import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
@@ -29,7 +30,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The condition of a service and of its tasks. It only counts, which is much cheaper than an
@@ -56,7 +56,7 @@ final class Standing {
 
   private final Survey survey;
   private final Collection<Task> all;
-  private final Set<Slot> running = new HashSet<>();
+  private long running;
   private @Nullable Map<Slot, Task> ended;
   private @Nullable ServiceRevisions revisions;
 
@@ -69,6 +69,8 @@ final class Standing {
     var mode = Mode.of(service.getSpec());
     var conditions = new Conditions();
     var filled = new HashSet<Slot>();
+    var runningOn = new HashSet<String>();
+    var lastRunning = 0;
     var isOutdated = false;
     for (var task : all) {
       if (!TaskStates.wantsToRun(task) || (mode.isJob() && !Jobs.goesOn(service, task))) {
@@ -80,11 +82,15 @@ final class Standing {
         continue;
       }
       tasks.add(new Rated(task, rated));
-      if (isRunning(task)) {
-        running.add(Slot.of(task));
+      if (rated == CONDITION_HEALTHY || isRunning(task)) {
+        // Tasks come in the order of their slots, and a slot counts once.
+        var isFirst =
+            task.getSlot() == 0 ? runningOn.add(task.getNodeId()) : task.getSlot() != lastRunning;
+        running += isFirst ? 1 : 0;
+        lastRunning = task.getSlot();
       }
       if (mode != Mode.REPLICATED && !(task.getSlot() == 0 && survey.isLost(task))) {
-        filled.add(Slot.of(task));
+        filled.add(Slot.of(task).inIteration(0));
       }
       isOutdated |= !mode.isJob() && !isCurrent(task);
     }
@@ -114,7 +120,11 @@ final class Standing {
 
   /// The slots with a task that runs.
   long running() {
-    return running.size();
+    return running;
+  }
+
+  boolean isOn(String nodeId) {
+    return tasks.stream().anyMatch(each -> each.task.getNodeId().equals(nodeId));
   }
 
   /// The tasks that run the current spec.
@@ -157,7 +167,7 @@ final class Standing {
     var isStuck =
         state == TaskState.TASK_STATE_RUNNING
             || survey.isLost(task)
-            || (state == TaskState.TASK_STATE_PENDING && !task.getStatus().getErr().isEmpty());
+            || (Lineage.wasNeverAssigned(task) && !task.getStatus().getErr().isEmpty());
     return isStuck || crashBefore(task) != null ? CONDITION_FAILING : CONDITION_CHANGING;
   }
 

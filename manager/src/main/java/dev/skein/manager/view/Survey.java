@@ -4,6 +4,8 @@ import com.google.protobuf.Message;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.query.Lookup;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.sight.Sight;
 import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Node;
@@ -17,14 +19,14 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.time.Instant;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// All that one answer is made of, as one caller may see it. It works out each part at most once,
 /// when that is first needed. Owned by one thread.
@@ -59,10 +61,13 @@ final class Survey {
         .filter(service -> !service.getPendingDelete() && (sight.seesAll() || sight.sees(service)));
   }
 
-  /// Those of the query's stack, if it names one.
-  Stream<Service> services(ViewQuery query) {
-    return services()
-        .filter(each -> query.getStack().isEmpty() || stack(each).equals(query.getStack()));
+  /// Those of the query's stack, and its one service, if it names them.
+  Stream<Service> services(ViewQuery query) throws Rejection {
+    var named =
+        query.getService().isEmpty()
+            ? services()
+            : Stream.of(Lookup.service(sight, query.getService()));
+    return named.filter(each -> query.getStack().isEmpty() || stack(each).equals(query.getStack()));
   }
 
   static String stack(Service service) {
@@ -102,31 +107,29 @@ final class Survey {
     return Words.timeless(sight.sentence(about, text));
   }
 
-  // ---- Loads, which are null without a fresh report
+  // ---- Loads, which are empty without a fresh report
 
-  @Nullable Load load(Node node) {
-    var report = Lineage.isDown(node) ? null : stats.get(node.getId());
-    return report == null
-        ? null
-        : load(report.getNode().getNanoCpus(), report.getNode().getMemoryBytes());
+  Optional<Load> load(Node node) {
+    return Optional.ofNullable(Lineage.isDown(node) ? null : stats.get(node.getId()))
+        .map(report -> load(report.getNode().getNanoCpus(), report.getNode().getMemoryBytes()));
   }
 
-  @Nullable Load load(Collection<Task> tasks) {
-    var cpus = 0L;
-    var memory = 0L;
-    var isKnown = false;
-    for (var task : tasks) {
-      var usage =
-          task.getStatus().getState() != TaskState.TASK_STATE_RUNNING || isLost(task)
-              ? null
-              : tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId());
-      if (usage != null) {
-        cpus += usage.getNanoCpus();
-        memory += usage.getMemoryBytes();
-        isKnown = true;
-      }
-    }
-    return isKnown ? load(cpus, memory) : null;
+  Optional<Load> load(Stream<Task> tasks) {
+    return tasks
+        .filter(
+            task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING && !isLost(task))
+        .map(
+            task ->
+                tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId()))
+        .filter(Objects::nonNull)
+        .map(usage -> load(usage.getNanoCpus(), usage.getMemoryBytes()))
+        .reduce(
+            (a, b) ->
+                load(a.getNanoCpus() + b.getNanoCpus(), a.getMemoryBytes() + b.getMemoryBytes()));
+  }
+
+  Optional<Load> load(List<Service> services) {
+    return load(services.stream().flatMap(each -> state.tasksOfService(each.getId()).stream()));
   }
 
   private Map<String, TaskStats> reportedBy(String nodeId) {

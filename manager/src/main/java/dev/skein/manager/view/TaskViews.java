@@ -13,31 +13,29 @@ import dev.skein.proto.v1.TaskRow;
 import dev.skein.proto.v1.TaskRows;
 import dev.skein.proto.v1.ViewQuery;
 import java.util.ArrayList;
-import java.util.List;
-import java.util.Optional;
+import java.util.Comparator;
 import java.util.stream.Stream;
 
 /// Tasks.
 record TaskViews(Survey survey) {
+  /// Within a slot, the newest first.
+  private static final Comparator<Task> BY_SLOT =
+      Comparator.comparingInt(Task::getSlot)
+          .thenComparing(Task::getCreatedAt, (a, b) -> Times.compare(b, a));
+
   TaskRows list(ViewQuery query) throws Rejection {
     var node = query.getNode().isEmpty() ? "" : Lookup.node(survey.state, query.getNode()).getId();
-    var one =
-        query.getService().isEmpty() ? null : Lookup.service(survey.sight, query.getService());
     var waits = new WaitReasons(survey.state);
     var entries = new ArrayList<Page.Entry<TaskRow>>();
-    for (var service :
-        survey
-            .services(query)
-            .filter(each -> one == null || each.getId().equals(one.getId()))
-            .toList()) {
+    for (var service : survey.services(query).toList()) {
       var tasks =
-          node.isEmpty()
-              ? survey.state.tasksOfService(service.getId())
-              : survey.state.tasksOfServiceOnNode(service.getId(), node);
-      tasks.stream()
-          .filter(task -> query.getAll() || isPresent(service, task))
-          .sorted((a, b) -> Times.compare(b.getCreatedAt(), a.getCreatedAt()))
-          .forEach(task -> entries.add(entry(survey.standing(service), waits.explained(task))));
+          new ArrayList<>(
+              node.isEmpty()
+                  ? survey.state.tasksOfService(service.getId())
+                  : survey.state.tasksOfServiceOnNode(service.getId(), node));
+      tasks.removeIf(task -> !query.getAll() && !isPresent(service, task));
+      tasks.sort(BY_SLOT);
+      tasks.forEach(task -> entries.add(entry(survey.standing(service), waits.explained(task))));
     }
     var page = Page.of(entries.stream(), query);
     return TaskRows.newBuilder()
@@ -58,7 +56,7 @@ record TaskViews(Survey survey) {
         name(standing.service, task),
         standing.conditionOf(task),
         task.getStatus().getTimestamp(),
-        () -> survey.load(List.of(task)),
+        () -> survey.load(Stream.of(task)),
         () -> Stream.of(task.getId(), survey.nodeName(task.getNodeId()), image(standing, task)),
         () -> row(standing, task));
   }
@@ -88,7 +86,7 @@ record TaskViews(Survey survey) {
             .setCurrent(standing.isCurrent(task))
             .setImage(image(standing, task))
             .setSince(task.getStatus().getTimestamp());
-    Optional.ofNullable(survey.load(List.of(task))).ifPresent(row::setLoad);
+    survey.load(Stream.of(task)).ifPresent(row::setLoad);
     return row.build();
   }
 

@@ -6,30 +6,29 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.query.EventLog;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.sight.Redaction;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventRow;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.Service;
+import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// The latest events that matter to people, in words and the newest first.
-///
-/// @param events the oldest first
-record Timeline(Survey survey, List<Event> events, List<Election> elections) {
-  static final int ROWS_MAX = 20;
-
-  /// A manager has become the leader.
-  record Election(String raftId, Timestamp time) {}
+/// The latest events that matter to people, in words and the newest first. It reads the event log
+/// when it is asked, and keeps only such events. Thread-safe.
+final class Timeline {
+  private static final int ROWS_MAX = 20;
+  private static final int KEPT_MAX = 1_000;
 
   /// An attribute with a value that is worth a sentence.
   private record Rule(String attribute, String value, Condition condition, String text) {}
@@ -38,6 +37,7 @@ record Timeline(Survey survey, List<Event> events, List<Election> elections) {
 
   private static final List<Rule> OF_NODES =
       List.of(
+          new Rule("leader.new", "true", CONDITION_CHANGING, "became the leader"),
           new Rule("state.new", "down", CONDITION_FAILING, "went down"),
           new Rule("state.old", "down", CONDITION_HEALTHY, "came back"),
           new Rule("availability.new", "drain", CONDITION_CHANGING, "began to drain"),
@@ -57,104 +57,111 @@ record Timeline(Survey survey, List<Event> events, List<Election> elections) {
           new Rule(UPDATE, "rollback_paused", CONDITION_FAILING, "paused its rollback"),
           new Rule(UPDATE, "rollback_completed", CONDITION_HEALTHY, "was rolled back"));
 
-  List<EventRow> all() {
-    return rows(_ -> true, _ -> true);
+  private final EventLog log;
+  private final ArrayDeque<Event> kept = new ArrayDeque<>();
+  private EventLog.Cursor cursor;
+
+  Timeline(EventLog log) {
+    this.log = log;
+    this.cursor = log.fromOldest();
   }
 
-  List<EventRow> ofService(Service service) {
-    return rows(event -> concerns(event, "service.id", service.getId()), _ -> false);
+  /// Elections are no commits, so the event log does not have them.
+  synchronized void elected(Node node, Instant now) {
+    var event = Event.newBuilder().setType("node").setActorId(node.getId());
+    event.putAttributes("name", NodeNames.of(node)).putAttributes("leader.new", "true");
+    keep(event.setTime(Times.timestamp(now)).build());
   }
 
-  List<EventRow> ofNode(Node node) {
+  List<EventRow> all(Survey survey) {
+    return rows(survey, _ -> true);
+  }
+
+  /// @param attribute names the service or the node in the events of its tasks
+  List<EventRow> of(Survey survey, String attribute, String id) {
     return rows(
-        event -> concerns(event, "node.id", node.getId()),
-        each -> each.getId().equals(node.getId()));
+        survey,
+        event ->
+            event.getActorId().equals(id) || (isTask(event) && get(event, attribute).equals(id)));
   }
 
-  List<EventRow> ofStack(String name) {
+  List<EventRow> ofStack(Survey survey, String name) {
     return rows(
-        event -> get(event, event.getType().equals("stack") ? "name" : Stacks.LABEL).equals(name),
-        _ -> false);
+        survey,
+        event -> get(event, event.getType().equals("stack") ? "name" : Stacks.LABEL).equals(name));
   }
 
-  private static boolean concerns(Event event, String attribute, String id) {
-    return (event.getType().equals("task") ? get(event, attribute) : event.getActorId()).equals(id);
+  private synchronized List<Event> latest() {
+    try {
+      cursor.next(Integer.MAX_VALUE, 0).stream()
+          .filter(each -> say(each, "") != null)
+          .forEach(this::keep);
+    } catch (Rejection overtaken) {
+      cursor = log.fromOldest();
+      return latest();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return List.copyOf(kept);
   }
 
-  private List<EventRow> rows(Predicate<Event> wanted, Predicate<Node> leaders) {
+  private void keep(Event event) {
+    if (kept.size() == KEPT_MAX) {
+      kept.removeLast();
+    }
+    kept.addFirst(event);
+  }
+
+  private List<EventRow> rows(Survey survey, Predicate<Event> wanted) {
     var rows = new ArrayList<EventRow>();
     // A crash loop gets one row.
     var failures = new HashSet<List<String>>();
-    for (var event : events.reversed()) {
-      if (rows.size() == ROWS_MAX) {
-        break;
-      }
-      var isTask = event.getType().equals("task");
-      var isNotable = isTask ? isFailure(event) : say(event) != null;
-      if (!isNotable
-          || !wanted.test(event)
-          || (isTask && !failures.add(List.of(get(event, "service.id"), get(event, "err"))))) {
-        continue;
-      }
-      var shown = survey.sight.shown(event);
-      var said = shown == null ? null : say(shown);
+    var events =
+        latest().stream()
+            .filter(wanted)
+            .sorted((a, b) -> Times.compare(b.getTime(), a.getTime()))
+            .iterator();
+    while (events.hasNext() && rows.size() < ROWS_MAX) {
+      var event = events.next();
+      var isRepeated =
+          isTask(event) && !failures.add(List.of(get(event, "service.id"), get(event, "err")));
+      var shown = isRepeated ? null : survey.sight.shown(event);
+      var said = shown == null ? null : say(shown, survey.nodeName(get(event, "node.id")));
       if (said != null) {
         rows.add(
-            row(
-                event.getTime(),
-                isTask ? "service" : event.getType(),
-                get(event, isTask ? "service.name" : "name"),
-                said));
+            EventRow.newBuilder()
+                .setTime(event.getTime())
+                .setKind(isTask(event) ? "service" : event.getType())
+                .setName(get(event, isTask(event) ? "service.name" : "name"))
+                .setText(Words.shortened(said.text))
+                .setCondition(said.condition)
+                .build());
       }
     }
-    for (var election : elections) {
-      survey.state.nodes().values().stream()
-          .filter(
-              node ->
-                  node.getManagerStatus().getRaftId().equals(election.raftId) && leaders.test(node))
-          .map(
-              node ->
-                  row(
-                      election.time,
-                      "node",
-                      NodeNames.of(node),
-                      new Said(CONDITION_CHANGING, "became the leader")))
-          .forEach(rows::add);
-    }
-    rows.sort((a, b) -> Times.compare(b.getTime(), a.getTime()));
-    return rows.subList(0, Math.min(rows.size(), ROWS_MAX));
+    return rows;
   }
 
-  private static EventRow row(Timestamp time, String kind, String name, Said said) {
-    return EventRow.newBuilder()
-        .setTime(time)
-        .setKind(kind)
-        .setName(name)
-        .setText(Words.shortened(said.text))
-        .setCondition(said.condition)
-        .build();
+  private static boolean isTask(Event event) {
+    return event.getType().equals("task");
   }
 
-  private static boolean isFailure(Event task) {
-    var state = get(task, "state.new");
-    return state.equals("failed") || state.equals("rejected");
-  }
-
-  private @Nullable Said say(Event event) {
-    var isNew = event.getAction().equals("create");
-    var isGone = event.getAction().equals("remove");
+  /// Null if the event is not worth a row.
+  private static @Nullable Said say(Event event, String node) {
     return switch (event.getType()) {
       case "node", "service", "stack" ->
-          isGone ? new Said(CONDITION_IDLE, "was removed") : sayOfPresent(event, isNew);
-      case "task" -> {
-        var node = survey.nodeName(get(event, "node.id"));
-        yield new Said(CONDITION_FAILING, "lost a task on " + node + because(event));
-      }
+          event.getAction().equals("remove")
+              ? new Said(CONDITION_IDLE, "was removed")
+              : sayOfPresent(event);
+      case "task" ->
+          List.of("failed", "rejected").contains(get(event, "state.new"))
+              ? new Said(CONDITION_FAILING, "lost a task on " + node + because(event))
+              : null;
       default -> null;
     };
   }
 
-  private static @Nullable Said sayOfPresent(Event event, boolean isNew) {
+  private static @Nullable Said sayOfPresent(Event event) {
+    var isNew = event.getAction().equals("create");
     if (event.getType().equals("stack")) {
       return ofDeployment(event);
     }

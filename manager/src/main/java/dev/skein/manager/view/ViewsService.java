@@ -7,7 +7,6 @@ import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Principals;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.NodeRows;
 import dev.skein.proto.v1.NodeView;
@@ -24,10 +23,8 @@ import dev.skein.proto.v1.ViewQuery;
 import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.ratis.PeerStatus;
-import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
 import java.time.InstantSource;
-import java.util.ArrayDeque;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -35,12 +32,9 @@ import java.util.function.Supplier;
 public final class ViewsService extends ViewsGrpc.ViewsImplBase {
   private final ClusterStore store;
   private final Supplier<List<PeerStatus>> peers;
-  private final EventLog events;
+  private final Timeline timeline;
   private final ClusterStats stats;
   private final InstantSource clock;
-
-  // Elections are no commits, so the event log does not have them.
-  private final ArrayDeque<Timeline.Election> elections = new ArrayDeque<>();
   private String lastLeader = "";
 
   public ViewsService(
@@ -51,7 +45,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
       InstantSource clock) {
     this.store = store;
     this.peers = peers;
-    this.events = events;
+    this.timeline = new Timeline(events);
     this.stats = stats;
     this.clock = clock;
   }
@@ -59,17 +53,16 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
   /// Notes who leads. A manager that starts finds a leader, and can't tell when that was elected.
   public synchronized void leaderIs(String raftId) {
     if (!lastLeader.isEmpty() && !lastLeader.equals(raftId)) {
-      if (elections.size() == Timeline.ROWS_MAX) {
-        elections.removeFirst();
-      }
-      elections.add(new Timeline.Election(raftId, Times.timestamp(clock.instant())));
+      store.state().nodes().values().stream()
+          .filter(node -> node.getManagerStatus().getRaftId().equals(raftId))
+          .forEach(node -> timeline.elected(node, clock.instant()));
     }
     lastLeader = raftId;
   }
 
   @Override
   public void getOverview(ViewQuery query, StreamObserver<Overview> observer) {
-    answer(observer, survey -> Overviews.of(survey, timeline(survey)));
+    answer(observer, survey -> Overviews.of(survey, timeline));
   }
 
   @Override
@@ -79,7 +72,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
 
   @Override
   public void getStack(ViewQuery query, StreamObserver<StackView> observer) {
-    answer(observer, survey -> new StackSummaries(survey).get(query, timeline(survey)));
+    answer(observer, survey -> new StackSummaries(survey).get(query, timeline));
   }
 
   @Override
@@ -94,7 +87,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
 
   @Override
   public void getService(ViewQuery query, StreamObserver<ServiceView> observer) {
-    answer(observer, survey -> new ServiceViews(survey).get(query, timeline(survey)));
+    answer(observer, survey -> new ServiceViews(survey).get(query, timeline));
   }
 
   @Override
@@ -109,7 +102,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
 
   @Override
   public void getNode(ViewQuery query, StreamObserver<NodeView> observer) {
-    answer(observer, survey -> new NodeViews(survey).get(query, timeline(survey)));
+    answer(observer, survey -> new NodeViews(survey).get(query, timeline));
   }
 
   @Override
@@ -131,7 +124,7 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
 
   @FunctionalInterface
   private interface Work<T> {
-    T with(Survey survey) throws StatusException, InterruptedException;
+    T with(Survey survey) throws Rejection;
   }
 
   private <T> void answer(StreamObserver<T> observer, Work<T> work) {
@@ -141,9 +134,5 @@ public final class ViewsService extends ViewsGrpc.ViewsImplBase {
           var sight = Sight.current(Answer.await(store.read()));
           return work.with(new Survey(sight, stats.fresh(), peers.get(), clock.instant()));
         });
-  }
-
-  private synchronized Timeline timeline(Survey survey) {
-    return new Timeline(survey, events.kept(), List.copyOf(elections));
   }
 }

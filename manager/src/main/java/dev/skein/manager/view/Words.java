@@ -34,31 +34,23 @@ final class Words {
     return names.size() <= most ? first : first + " and " + (names.size() - most) + " more";
   }
 
-  /// The order of names for people: in any case, and `web.2` before `web.10`.
-  static int compare(String a, String b) {
-    var i = 0;
-    var j = 0;
-    while (i < a.length() && j < b.length()) {
-      var digits = digitsAt(a, i);
-      var others = digitsAt(b, j);
-      if (digits > 0 && others > 0 && digits != others) {
-        return Integer.compare(digits, others);
-      }
-      for (var left = Math.max(1, Math.min(digits, others)); left > 0; left--) {
-        var order = Character.toLowerCase(a.charAt(i++)) - Character.toLowerCase(b.charAt(j++));
-        if (order != 0) {
-          return order;
-        }
+  /// Orders names for people: in any case, and `web.2` before `web.10`.
+  static String sortKey(String name) {
+    var key = new StringBuilder();
+    var digits = 0;
+    for (var i = 0; i < name.length(); i++) {
+      var letter = name.charAt(i);
+      digits = letter >= '0' && letter <= '9' ? digits + 1 : 0;
+      key.append(digits == 1 ? "0 " : "").append(Character.toLowerCase(letter));
+      if (digits > 0) {
+        // A number's length comes before its digits.
+        key.setCharAt(key.length() - digits - 1, (char) digits);
       }
     }
-    return a.length() == b.length() ? a.compareTo(b) : Integer.compare(a.length(), b.length());
+    return key.append('\0').append(name).toString();
   }
 
-  private static int digitsAt(String text, int from) {
-    var to = from;
-    while (to < text.length() && text.charAt(to) >= '0' && text.charAt(to) <= '9') {
-      to++;
-    }
-    return to - from;
+  static int compare(String a, String b) {
+    return sortKey(a).compareTo(sortKey(b));
   }
 }

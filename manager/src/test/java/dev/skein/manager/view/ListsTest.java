@@ -35,6 +35,11 @@ final class ListsTest {
   private final World world = new World().cluster(5).nodes("a", "b");
   @AutoClose private final Onlooker user = new Onlooker(world);
 
+  ListsTest() {
+    var cluster = requireNonNull(world.state().cluster()).toBuilder();
+    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
+  }
+
   private static ServiceSpec.Builder member(String stack, String name) {
     return replicated(name, 1).putLabels(Stacks.LABEL, stack);
   }
@@ -59,6 +64,7 @@ final class ListsTest {
         .containsExactly("web.9", "web.10", "web.11");
     assertThat(tasks.getTotal()).isEqualTo(12);
     assertThat(services(query())).containsExactly("db", "Idle", "web");
+    assertThat(services(query().setSort("-name"))).containsExactly("web", "Idle", "db");
     assertThat(services(query().setSort("-condition"))).containsExactly("Idle", "db", "web");
     assertThat(services(query().setSearch("iD"))).containsExactly("Idle");
     assertThat(services(query().setOffset(-1))).isEmpty();
@@ -137,8 +143,6 @@ final class ListsTest {
         .setSource("bank_data");
     var config = Config.newBuilder().setId("c");
     config.getSpecBuilder().setName("bank_config").putLabels(Stacks.LABEL, "bank");
-    var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(Features.PROGRAM).build()));
     world.change(ChangeSets.create(Kinds.CONFIG, config.build()));
     world
         .create(member("shop", "shop_web"))
@@ -171,14 +175,36 @@ final class ListsTest {
         .report(world.slot("shop_web", 1), TaskState.TASK_STATE_FAILED, "bad: hunter2-variable")
         .work();
     assertThat(everything("shop_web", "shop"))
-        .contains("hunter2-label", "COLOUR=hunter2-variable", "hunter2-program");
+        .contains("hunter2-label", "COLOUR: hunter2-variable", "hunter2-program");
     assertThat(services(query().setSearch("hunter2-label"))).hasSize(1);
 
     user.become(UserRole.USER_ROLE_VIEWER);
 
     assertThat(everything("shop_web", "shop"))
-        .contains("COLOUR=<hidden>")
+        .contains("COLOUR: <hidden>")
         .doesNotContain("hunter2");
     assertThat(services(query().setSearch("hunter2"))).isEmpty();
+  }
+
+  @Test
+  void factsAreTheSettingsThatDifferFromTheirDefaults() {
+    var spec = replicated("web", 2).putLabels("a.b[c]", "d");
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("DB_PASSWORD=x");
+    container.addMountsBuilder().setSource("data").setTarget("/data").setReadOnly(true);
+    spec.getUpdateConfigBuilder().setParallelism(2);
+    World.reservations(spec).setMemoryBytes(1 << 20);
+    world.create(spec);
+
+    assertThat(user.service("web").getFactsList())
+        .extracting(fact -> fact.getName() + " | " + String.join(" | ", fact.getValuesList()))
+        .containsExactly(
+            "ID | web",
+            "Created | 2026-01-01T00:00:00Z",
+            "Env | DB_PASSWORD: (hidden)",
+            "Labels | a.b[c]: d",
+            "Mounts | /data: read only true, source data",
+            "Resources | reservations memory 1MiB",
+            "Runtime | process",
+            "Update config | parallelism 2");
   }
 }

@@ -155,7 +155,6 @@ class ClusterImageRoutesTest {
 
   @Test
   void aPushedImageIsResolvedListedInspectedAndRemovedByItsName() throws IOException {
-    api.node.role = UserRole.USER_ROLE_DEPLOYER;
     assertThat(missing("layer")).contains(digest("layer"));
     var manifest = manifest("amd64", upload("layer"));
     assertThat(missing("layer")).doesNotContain("sha256");
@@ -166,7 +165,6 @@ class ClusterImageRoutesTest {
     assertThat(push(manifest, "web:1").status()).isEqualTo(200);
     assertThat(store.state().index()).as("nothing is written again").isEqualTo(index);
 
-    api.node.role = UserRole.USER_ROLE_ADMIN;
     for (var name : List.of("docker.io/library/web:1", "other@" + digest(manifest))) {
       assertThat(client.get("/distribution/" + name + "/json").body())
           .contains(digest(manifest), "amd64", "oci.image.manifest");
@@ -182,6 +180,32 @@ class ClusterImageRoutesTest {
     assertThat(client.request("DELETE", "/images/web:1", "").body())
         .contains("{\"Untagged\":\"web:1\"}", digest(manifest));
     assertThat(client.get("/skein/v1/images?name=web:1").body()).doesNotContain("sha256");
+  }
+
+  @Test
+  void aDeployerGetsNoImageOrLayerOfOthersByItsDigest() throws IOException {
+    var manifest = manifest("amd64", upload("layer"));
+    push(manifest, "web:1");
+    api.node.role = UserRole.USER_ROLE_DEPLOYER;
+
+    assertThat(missing("layer")).contains(digest("layer"));
+    assertThat(client.get("/distribution/web:1/json").status()).isEqualTo(404);
+    assertThat(client.get("/distribution/x@" + digest(manifest) + "/json").status()).isEqualTo(404);
+    var own = manifest("arm64", descriptor("layer"));
+    for (var document : List.of(manifest, own)) {
+      assertThat(push(document, "web:2").message()).contains("upload the blobs");
+    }
+    upload("layer");
+    assertThat(missing("layer")).doesNotContain("sha256");
+    assertThat(push(own, "web:1").message()).contains("named after one of your stacks");
+  }
+
+  @Test
+  void aDeployerCannotMakeTheManagerCallItsLoopback() throws IOException {
+    api.node.role = UserRole.USER_ROLE_DEPLOYER;
+    assertThat(client.get("/distribution/localhost:5000/web/json").status()).isEqualTo(403);
+    assertThat(client.request("POST", "/auth", "{\"serveraddress\":\"http://127.1:1\"}").message())
+        .contains("only an admin may use the registry 127.1:1");
   }
 
   @Test

@@ -28,7 +28,6 @@ import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
-import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
@@ -207,7 +206,6 @@ class RealControlTest {
   @Test
   void theLeaderLearnsWhoAsksAndFillsInTheCounts() throws Exception {
     api.node.replica = store.state();
-    api.node.role = UserRole.USER_ROLE_DEPLOYER;
     try (var client = api.connect()) {
       var spec = "{\"Name\":\"web\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}";
       var version = index(client.request("POST", "/services/create", spec));
@@ -221,7 +219,6 @@ class RealControlTest {
     assertThat(principals)
         .containsOnly(Principal.newBuilder().setUser(user).setRole(api.node.role).build());
     assertThat(api.monitor.records.getLast().getDetailsList()).as("what changed").isEmpty();
-    api.node.role = UserRole.USER_ROLE_ADMIN;
   }
 
   /// The index of a change is the version that it gave to the object.

@@ -1,6 +1,5 @@
 package dev.skein.state;
 
-import com.google.protobuf.Message;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Image;
@@ -56,14 +55,13 @@ public final class Tenant {
     return shares(kind).anyMatch(name::equals);
   }
 
-  /// The stacks that have an object or a user.
+  /// The stacks that have a service, a history or a user.
   public Set<String> knownStacks() {
     if (known == null) {
       var all = new HashSet<>(principal.getStacksList());
       state.services().values().stream()
           .map(service -> service.getSpec().getLabelsOrDefault(LABEL, ""))
           .forEach(all::add);
-      List.of(Kinds.NETWORK, Kinds.SECRET, Kinds.CONFIG).forEach(kind -> addStacks(kind, all));
       state.objects(Kinds.STACK).values().forEach(stack -> all.add(stack.getSpec().getName()));
       state
           .objects(Kinds.USER)
@@ -73,13 +71,6 @@ public final class Tenant {
       known = all;
     }
     return known;
-  }
-
-  private <M extends Message> void addStacks(Kind<M> kind, Set<String> all) {
-    state
-        .objects(kind)
-        .values()
-        .forEach(each -> all.add(kind.labels(each).getOrDefault(LABEL, "")));
   }
 
   /// The stacks that the name of an object or volume belongs to: none, one, or several that differ

@@ -6,13 +6,10 @@ import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.skein.model.LetterCase;
-import dev.skein.model.Networks;
 import dev.skein.proto.v1.VolumeOptions;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The fields of specs that a deployer may set. Any other field must have its default, so a new one
@@ -20,30 +17,36 @@ import org.jspecify.annotations.Nullable;
 final class AllowedFields {
   private static final String PACKAGE = "skein.v1.";
 
-  /// Each line has a message and fields of it. [SpecRights] and [Newcomers] check what they name.
-  static final Set<String> FIELDS =
+  /// Each line has a message and fields of it. A pattern after `=` limits a field's values, or a
+  /// map's keys. [SpecRights] checks what the fields name.
+  static final Map<String, String> FIELDS =
       fields(
           """
-          AppArmorOptions mode
+          AppArmorOptions mode=|default
           Autoscale min max target_cpu target_connections target_rps scale_down_delay scale_up_delay
           ConfigReference file config_id config_name
           ConfigSpec name labels data templating
           ContainerSpec image labels command args hostname env dir user groups secrets configs
           ContainerSpec stop_signal stop_grace_period init tty open_stdin read_only mounts hosts
-          ContainerSpec dns_config privileges sysctls capability_drop ulimits oom_score_adj shm_size
-          ContainerSpec healthcheck
+          ContainerSpec dns_config privileges capability_drop ulimits oom_score_adj=[0-9]+ shm_size
+          ContainerSpec healthcheck sysctls=kernel.shm_rmid_forced|net.core.somaxconn
+          ContainerSpec sysctls=net.ipv4.ip_(local_(port_range|reserved_ports)|unprivileged_port_start)
+          ContainerSpec sysctls=net.ipv4.tcp_(syncookies|fin_timeout|keepalive_(time|intvl|probes))
+          ContainerSpec sysctls=net.ipv4.ping_group_range|net.ipv6.conf.all.disable_ipv6
           DnsConfig nameservers search options
-          DriverConfig name options
+          DriverConfig name=|local|json-file|none options
           EndpointSpec mode ports route_ports
           FileTarget name uid gid mode
           GenericLimits nano_cpus memory_bytes pids
           Healthcheck test interval timeout retries start_period start_interval
           ImageOptions subpath
-          Ipam driver config
-          IpamConfig subnet ip_range gateway auxiliary_addresses
-          MountSpec type source target read_only consistency volume_options tmpfs_options image_options
+          Ipam driver=|default config
+          IpamConfig subnet=(?!.*/0*(1[0-5]|[0-9])$).* ip_range gateway auxiliary_addresses
+          MountSpec type=volume|tmpfs|image source target read_only consistency
+          MountSpec volume_options tmpfs_options image_options
           NetworkAttachmentConfig target aliases encrypted
-          NetworkSpec name labels driver options internal attachable enable_ipv6 ipam
+          NetworkSpec name labels driver=|overlay internal attachable enable_ipv6 ipam
+          NetworkSpec options=encrypted|com.docker.network.driver.mtu
           Placement constraints preferences max_replicas platforms strategy
           PlacementPreference spread
           Platform architecture os
@@ -59,92 +62,45 @@ final class AllowedFields {
           Route max_body_bytes max_rate response_timeout idle_timeout allow basic_auth_secret
           Route access_log from_label
           Schedule expression timezone concurrency
-          SeccompOptions mode
+          SeccompOptions mode=|default
           SecretReference file secret_id secret_name
           ServiceMode replicated global replicated_job global_job
           ServiceSpec name labels task_template mode update_config rollback_config endpoint_spec
           ServiceSpec max_unavailable volume_roaming autoscale schedule aliases shipped_from routes
           SpreadPreference spread_descriptor
           TaskSpec container_spec resources restart_policy placement log_driver force_update networks
-          TaskSpec runtime
-          Templating name
+          TaskSpec runtime=|container
+          Templating name=|golang
           TmpfsOption elements
           TmpfsOptions size_bytes mode options
-          Ulimit name soft hard
+          Ulimit name=as|core|cpu|data|fsize|locks|memlock|nofile|nproc|rss|stack soft hard
           UpdateConfig parallelism delay failure_action monitor max_failure_ratio order canary
           UpdateConfig progress_deadline
           VolumeOptions no_copy labels driver_config subpath seed_image
           """);
 
-  /// The allowed values of a field, or the allowed keys of a map.
-  private record Values(String words, Pattern allowed) {
-    Values(String words, String allowed) {
-      this(words, Pattern.compile(allowed));
-    }
-  }
-
-  private static final Map<String, Values> VALUES =
-      Map.ofEntries(
-          entry("AppArmorOptions.mode", new Values("the AppArmor mode", "|default")),
-          entry("ContainerSpec.oom_score_adj", new Values("the oom-score-adj", "[0-9]+")),
-          entry(
-              "ContainerSpec.sysctls",
-              new Values(
-                  "the sysctl",
-                  "kernel\\.shm_rmid_forced|net\\.core\\.somaxconn|net\\.ipv6\\.conf\\.all\\.disable_ipv6"
-                      + "|net\\.ipv4\\.(ip_local_(port_range|reserved_ports)|ip_unprivileged_port_start"
-                      + "|ping_group_range|tcp_(syncookies|fin_timeout|keepalive_(time|intvl|probes)))")),
-          entry("DriverConfig.name", new Values("the driver", "|local|json-file|none")),
-          entry("Ipam.driver", new Values("the IPAM driver", "|default")),
-          // A larger subnet could leave the address pool without one for others.
-          entry(
-              "IpamConfig.subnet",
-              new Values("the large subnet", "(?s)(?!.*/0*(1[0-5]|[0-9])$).*")),
-          entry("MountSpec.type", new Values("a mount of the type", "volume|tmpfs|image")),
-          entry("NetworkSpec.driver", new Values("the network driver", "|" + Networks.OVERLAY)),
-          entry(
-              "NetworkSpec.options",
-              new Values(
-                  "the network option",
-                  Networks.ENCRYPTED_OPTION + "|" + Pattern.quote(Networks.MTU_OPTION))),
-          entry("SeccompOptions.mode", new Values("the seccomp mode", "|default")),
-          entry("TaskSpec.runtime", new Values("the runtime", "|container")),
-          entry("Templating.name", new Values("the template driver", "|golang")),
-          entry(
-              "Ulimit.name",
-              new Values(
-                  "the ulimit", "as|core|cpu|data|fsize|locks|memlock|nofile|nproc|rss|stack")));
-
-  /// Other refused fields have the names of their JSON.
-  private static final Map<String, String> WORDS =
-      Map.of(
-          "ContainerSpec.capability_add", "added capabilities (cap_add)",
-          "ContainerSpec.devices", "devices",
-          "ContainerSpec.host_pid", "the node's processes (pid: host)",
-          "ContainerSpec.privileged", "privileged containers",
-          "NetworkAttachmentConfig.driver_opts", "driver options of a service's network",
-          "NetworkSpec.ingress", "an ingress network",
-          "Privileges.selinux_context", "SELinux options",
-          "Resources.generic_resources", "generic resources");
-
   private AllowedFields() {}
 
-  private static Set<String> fields(String table) {
-    var fields = new HashSet<String>();
+  private static Map<String, String> fields(String table) {
+    var fields = new HashMap<String, String>();
     for (var line : table.lines().toList()) {
       var words = List.of(line.split(" ", -1));
-      words.stream().skip(1).forEach(each -> fields.add(PACKAGE + words.getFirst() + "." + each));
+      for (var word : words.subList(1, words.size())) {
+        var parts = word.split("=", 2);
+        var name = PACKAGE + words.getFirst() + "." + parts[0];
+        fields.merge(name, parts.length == 1 ? "" : parts[1], (one, other) -> one + "|" + other);
+      }
     }
-    return Set.copyOf(fields);
+    return Map.copyOf(fields);
   }
 
   /// The first setting of a spec that is not allowed, in the user's words; null if there is none.
   static @Nullable String refused(Message spec) {
     if (!spec.getUnknownFields().asMap().isEmpty()) {
-      return "settings that the leader does not know";
+      return "fields that the leader does not know";
     }
     if (spec instanceof VolumeOptions volume && volume.getDriverConfig().getOptionsCount() > 0) {
-      return "driver options of a volume";
+      return "VolumeOptions.driver_config.options";
     }
     for (var field : spec.getDescriptorForType().getFields()) {
       var isMessage = field.getJavaType() == FieldDescriptor.JavaType.MESSAGE;
@@ -165,18 +121,14 @@ final class AllowedFields {
 
   private static @Nullable String refused(Message spec, FieldDescriptor field, Object value) {
     var name = field.getFullName().substring(PACKAGE.length());
-    if (!FIELDS.contains(field.getFullName())) {
-      return field.isRepeated() || spec.hasField(field)
-          ? WORDS.getOrDefault(name, "the setting " + name)
-          : null;
+    var allowed = FIELDS.get(field.getFullName());
+    if (allowed == null) {
+      return field.isRepeated() || spec.hasField(field) ? name : null;
     }
     if (value instanceof Message inner && !field.isMapField()) {
       return inner.getDescriptorForType().getFullName().startsWith(PACKAGE) ? refused(inner) : null;
     }
-    var values = VALUES.get(name);
-    return values == null || values.allowed.matcher(text(value)).matches()
-        ? null
-        : values.words + " " + text(value);
+    return allowed.isEmpty() || text(value).matches(allowed) ? null : name + " to " + text(value);
   }
 
   private static String text(Object value) {

@@ -24,7 +24,7 @@ record Denials(Tenant tenant, String subject) {
   /// For what no share allows.
   Rejection adminOnly(String setting) {
     return of(
-        "only an admin may use %s: leave it out, or ask an admin to deploy it".formatted(setting));
+        "only an admin may set %s: leave it out, or ask an admin to deploy it".formatted(setting));
   }
 
   void requireShared(ShareKind kind, String name, String reason) throws Rejection {

@@ -112,7 +112,7 @@ final class SpecRights {
     var network = found.getFirst();
     var id = network.getId();
     if (id.equals(Networks.HOST)) {
-      throw denials.adminOnly("the host network");
+      throw denials.adminOnly("the network to host");
     }
     var name = network.getSpec().getName();
     if (!Set.of(Networks.BRIDGE, Networks.NONE).contains(id)
@@ -188,7 +188,7 @@ final class SpecRights {
                 || port.getPublishMode() == PublishMode.PUBLISH_MODE_INGRESS);
     var name = Integer.toUnsignedString(number);
     if (!isPlain && number == 0) {
-      throw denials.adminOnly("mode=host or an address without a published port");
+      throw denials.adminOnly("mode=host or an address on a port that has no published number");
     } else if (!isPlain) {
       denials.requireShared(SHARE_KIND_PORT, name, "is published with mode=host or on one address");
     } else if (number != 0 && (number < PORT_MIN || number > PORT_MAX)) {

@@ -308,7 +308,9 @@ class ControlServiceTest {
     assertThatThrownBy(() -> commitAs(99, create))
         .as("a newer program's role")
         .hasMessageStartingWith("permission denied");
-    commitAs(UserRole.USER_ROLE_DEPLOYER_VALUE, create);
+    assertThatThrownBy(() -> commitAs(UserRole.USER_ROLE_DEPLOYER_VALUE, create))
+        .hasMessageContaining("only an admin may set TaskSpec.runtime to process");
+    commitAs(UserRole.USER_ROLE_ADMIN_VALUE, create);
     assertThatThrownBy(() -> commitAs(UserRole.USER_ROLE_DEPLOYER_VALUE, remove))
         .hasMessageContaining("needs the role admin");
     commitAs(UserRole.USER_ROLE_ADMIN_VALUE, remove);

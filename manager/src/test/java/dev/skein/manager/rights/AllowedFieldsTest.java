@@ -33,7 +33,7 @@ class AllowedFieldsTest {
     for (var field : message.getFields()) {
       if (field.getFullName().startsWith("skein.")
           && all.add(field.getFullName())
-          && AllowedFields.FIELDS.contains(field.getFullName())
+          && AllowedFields.FIELDS.containsKey(field.getFullName())
           && field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
           && !field.isMapField()) {
         collect(field.getMessageType(), all);
@@ -48,8 +48,8 @@ class AllowedFieldsTest {
     collect(NetworkSpec.getDescriptor(), all);
     collect(ConfigSpec.getDescriptor(), all);
 
-    assertThat(all).containsAll(AllowedFields.FIELDS);
-    all.removeAll(AllowedFields.FIELDS);
+    assertThat(all).containsAll(AllowedFields.FIELDS.keySet());
+    all.removeAll(AllowedFields.FIELDS.keySet());
     assertThat(all.stream().map(name -> name.replace("skein.v1.", "")))
         .as("list a new field in AllowedFields if it reaches no node and no other stack, else here")
         .containsExactlyInAnyOrderElementsOf(REFUSED);
@@ -61,7 +61,7 @@ class AllowedFieldsTest {
     var port = spec.getEndpointSpecBuilder().addPortsBuilder();
     assertThat(AllowedFields.refused(spec.build())).isNull();
     port.setTaskAddr("10.0.0.1");
-    assertThat(AllowedFields.refused(spec.build())).isEqualTo("the setting PortConfig.task_addr");
+    assertThat(AllowedFields.refused(spec.build())).isEqualTo("PortConfig.task_addr");
     var unknown = UnknownFieldSet.Field.newBuilder().addVarint(1).build();
     port.clearTaskAddr()
         .setUnknownFields(UnknownFieldSet.newBuilder().addField(999, unknown).build());

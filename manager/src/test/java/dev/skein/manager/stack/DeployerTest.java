@@ -180,24 +180,24 @@ class DeployerTest extends StackWorld {
       quoteCharacter = '"',
       textBlock =
           """
-          mounts { source: '/' target: '/h' }                          | a mount of the type bind
-          mounts { type: MOUNT_TYPE_BIND source: '/' target: '/h' }    | a mount of the type bind
-          mounts { type: MOUNT_TYPE_VOLUME target: '/h' volume_options { driver_config { options { key: 'o' value: 'bind' } } } } | driver options of a volume
-          capability_add: 'SYS_ADMIN'                                  | added capabilities
-          devices { path_on_host: '/dev/sda' }                         | devices
-          privileged: true                                             | privileged containers
-          host_pid: true                                               | the node's processes
-          oom_score_adj: -1                                            | the oom-score-adj -1
-          sysctls { key: 'net.ipv4.ip_forward' value: '1' }            | the sysctl net.ipv4.ip_forward
-          ulimits { name: 'rtprio' soft: 1 hard: 1 }                   | the ulimit rtprio
-          privileges { seccomp { mode: 'unconfined' } }                | the seccomp mode unconfined
-          privileges { app_armor { mode: 'disabled' } }                | the AppArmor mode disabled
-          } runtime: 'process' placement {                             | the runtime process
-          } networks { target: 'host'                                  | the host network
-          } resources { reservations { generic_resources { } }         | generic resources
+          mounts { source: '/' target: '/h' }                          | MountSpec.type to bind
+          mounts { type: MOUNT_TYPE_BIND source: '/' target: '/h' }    | MountSpec.type to bind
+          mounts { type: MOUNT_TYPE_VOLUME target: '/h' volume_options { driver_config { options { key: 'o' value: 'bind' } } } } | VolumeOptions.driver_config.options
+          capability_add: 'SYS_ADMIN'                                  | ContainerSpec.capability_add
+          devices { path_on_host: '/dev/sda' }                         | ContainerSpec.devices
+          privileged: true                                             | ContainerSpec.privileged
+          host_pid: true                                               | ContainerSpec.host_pid
+          oom_score_adj: -1                                            | ContainerSpec.oom_score_adj to -1
+          sysctls { key: 'net.ipv4.ip_forward' value: '1' }            | ContainerSpec.sysctls to net.ipv4.ip_forward
+          ulimits { name: 'rtprio' soft: 1 hard: 1 }                   | Ulimit.name to rtprio
+          privileges { seccomp { mode: 'unconfined' } }                | SeccompOptions.mode to unconfined
+          privileges { app_armor { mode: 'disabled' } }                | AppArmorOptions.mode to disabled
+          } runtime: 'process' placement {                             | TaskSpec.runtime to process
+          } networks { target: 'host'                                  | the network to host
+          } resources { reservations { generic_resources { } }         | Resources.generic_resources
           """)
   void whatReachesANodeIsRefusedOnEveryPath(String text, String words) throws Throwable {
-    var expected = "service shop_web: only an admin may use " + words;
+    var expected = "service shop_web: only an admin may set " + words;
     var spec = of("shop_web", inContainer(text));
     assertThat(denied(() -> createByHand(spec))).contains(expected);
     inFile("shop_web", inContainer(text));

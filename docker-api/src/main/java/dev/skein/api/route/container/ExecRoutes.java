@@ -17,7 +17,6 @@ import dev.skein.api.operation.Audit;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LogStream;
-import dev.skein.model.Principals;
 import dev.skein.proto.v1.ContainerResize;
 import dev.skein.proto.v1.CreatedExec;
 import dev.skein.proto.v1.ExecAttach;
@@ -27,10 +26,8 @@ import dev.skein.proto.v1.ExecInfo;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.ExecStart;
 import dev.skein.proto.v1.TerminalSize;
-import dev.skein.proto.v1.UserRole;
 import io.grpc.Channel;
 import io.grpc.StatusException;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -52,9 +49,6 @@ public final class ExecRoutes {
 
   // Guarded by this.
   private final Map<String, ExecStream> execs = new LinkedHashMap<>();
-
-  /// The user who has created each of the execs.
-  private final Map<String, String> creators = new HashMap<>();
 
   public ExecRoutes(
       LocalContainers containers, LocalNode node, ControlClient control, Channel leader) {
@@ -143,19 +137,14 @@ public final class ExecRoutes {
               .orElseThrow(
                   () -> ApiException.unavailable(EXECS_MAX + " commands run already, the limit"));
       execs.remove(oldest.run().getId());
-      creators.remove(oldest.run().getId());
     }
     execs.put(exec.run().getId(), exec);
-    creators.put(exec.run().getId(), Principals.CURRENT.get().getUser());
     return CreatedExec.newBuilder().setId(exec.run().getId()).build();
   }
 
   private synchronized ExecStream find(ApiRequest<?> request) {
     var exec = execs.get(request.parameter("id"));
-    var caller = Principals.CURRENT.get();
-    if (exec == null
-        || !(Principals.has(caller, UserRole.USER_ROLE_ADMIN)
-            || caller.getUser().equals(creators.get(exec.run().getId())))) {
+    if (exec == null || !exec.isCallers()) {
       throw notFound("No such exec instance: " + request.parameter("id"));
     }
     return exec;

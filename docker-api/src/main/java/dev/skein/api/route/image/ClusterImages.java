@@ -64,6 +64,7 @@ public final class ClusterImages {
   private final ControlClient control;
   private final LocalNode node;
   private final InstantSource clock;
+  private final ImageRights rights = new ImageRights();
 
   public ClusterImages(ControlClient control, LocalNode node, InstantSource clock) {
     this.control = control;
@@ -157,10 +158,13 @@ public final class ClusterImages {
   /// Those of the blobs that must be uploaded before a commit.
   public List<String> missing(Collection<String> digests)
       throws IOException, StatusException, InterruptedException {
-    var kept = kept(latest());
+    var state = latest();
+    var kept = kept(state);
+    var usable = rights.blobs(state);
     var missing = new ArrayList<String>();
     for (var digest : new LinkedHashSet<>(digests)) {
-      if (!node.blobs().touch(checked(digest), clock.instant()) && !kept.containsKey(digest)) {
+      if (!usable.test(checked(digest))
+          || (!node.blobs().touch(digest, clock.instant()) && !kept.containsKey(digest))) {
         missing.add(digest);
       }
     }
@@ -198,6 +202,7 @@ public final class ClusterImages {
     requireManager();
     try {
       var _ = node.blobs().write(checked(digest), -1, new Limited(content));
+      rights.uploaded(digest);
     } catch (BlobStore.WrongContent e) {
       throw badRequest(String.valueOf(e.getMessage()));
     } catch (BlobStore.NoRoom e) {
@@ -254,12 +259,20 @@ public final class ClusterImages {
     var digest = checked(request.getDigest());
     var state = latest();
     var known = state.objects(Kinds.IMAGE).get(digest);
+    if (known != null) {
+      rights.requireBlobs(state, known);
+    }
     var image =
         known == null || StoredImages.holders(state, known).isEmpty()
             ? gather(digest, state)
             : Image.newBuilder().setId(digest);
-    if (!request.getBuildInputs().isEmpty()) {
-      image.addBuildInputs(request.getBuildInputs());
+    var inputs = request.getBuildInputs();
+    if (!inputs.isEmpty() && Access.ADMIN.isGranted()) {
+      image.addBuildInputs(inputs);
+    } else if (!inputs.isEmpty()
+        && request.getTagsCount() > 0
+        && ImageName.isValid(request.getTags(0))) {
+      image.addBuildInputs(ImageName.parse(request.getTags(0)).confining(inputs));
     }
     image.addAllTags(request.getTagsList());
     var _ = reach(control.images().record(image.build()).getIndex());
@@ -271,6 +284,7 @@ public final class ClusterImages {
   /// Checks an image, and brings all its blobs to this node.
   private Image.Builder gather(String digest, ClusterState state) throws IOException {
     var image = new ImageDocuments(digest, this).image();
+    rights.requireBlobs(state, image.build());
     var served = blobs(state, _ -> true);
     for (var blob : image.getBlobsList()) {
       var name = blob.getDigest();

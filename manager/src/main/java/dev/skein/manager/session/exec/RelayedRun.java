@@ -3,12 +3,9 @@ package dev.skein.manager.session.exec;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Empty;
-import dev.skein.model.Principals;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.proto.v1.Principal;
-import dev.skein.proto.v1.UserRole;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -27,7 +24,6 @@ final class RelayedRun {
 
   private final ExecRun request;
   private final String nodeId;
-  private final String user;
   private final ServerCallStreamObserver<ExecOutput> client;
   private final Runnable ended;
   private @Nullable ServerCallStreamObserver<ExecInput> node;
@@ -37,14 +33,9 @@ final class RelayedRun {
   private boolean over;
 
   RelayedRun(
-      ExecRun request,
-      String nodeId,
-      String user,
-      ServerCallStreamObserver<ExecOutput> client,
-      Runnable ended) {
+      ExecRun request, String nodeId, ServerCallStreamObserver<ExecOutput> client, Runnable ended) {
     this.request = request;
     this.nodeId = nodeId;
-    this.user = user;
     this.client = client;
     this.ended = ended;
     client.setOnReadyHandler(this::readNext);
@@ -53,10 +44,6 @@ final class RelayedRun {
 
   String nodeId() {
     return nodeId;
-  }
-
-  boolean takesInputOf(Principal sender) {
-    return Principals.has(sender, UserRole.USER_ROLE_ADMIN) || sender.getUser().equals(user);
   }
 
   boolean isOn(String someNodeId) {

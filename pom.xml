@@ -18,6 +18,7 @@
     <module>ingress-lb</module>
     <module>manager</module>
     <module>worker</module>
+    <module>dashboard</module>
     <module>docker-api</module>
     <module>node</module>
     <module>cli</module>
@@ -164,6 +165,11 @@
       <dependency>
         <groupId>dev.skein</groupId>
         <artifactId>skein-worker</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.skein</groupId>
+        <artifactId>skein-dashboard</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -566,6 +572,7 @@
                   </includes>
                   <excludes>
                     <exclude>**/target/**</exclude>
+                    <exclude>**/node_modules/**</exclude>
                   </excludes>
                   <trimTrailingWhitespace/>
                   <endWithNewline/>

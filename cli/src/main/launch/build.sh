@@ -41,3 +41,4 @@ export SKEIN_TRAIN=client
   grep '^\[ERROR\]' "$log" >&2 || tail -n 20 "$log" >&2
   fail "the build failed; all its messages are in $log"
 }
+[ ! -f dashboard/target/left-out ] || echo "skein: $(cat dashboard/target/left-out)" >&2

@@ -122,6 +122,7 @@ class LinksTest {
           files.add(entry);
         } else if (Files.isDirectory(entry)
             && !entry.endsWith("target")
+            && !entry.endsWith("node_modules")
             && !entry.endsWith(".git")) {
           files.addAll(files(entry));
         }

@@ -1,0 +1,33 @@
+// Writes the page's files, and the licences of the libraries in them, to target/classes.
+import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
+import { build } from "esbuild";
+
+const sources = "src/main/web";
+const classes = "target/classes";
+const outdir = `${classes}/dev/skein/dashboard`;
+
+const { metafile } = await build({
+  entryPoints: { app: `${sources}/main.tsx` },
+  outdir,
+  chunkNames: "[name]-[hash]",
+  bundle: true,
+  splitting: true,
+  minify: true,
+  format: "esm",
+  target: ["chrome123", "firefox120", "safari17.5"],
+  legalComments: "none",
+  metafile: true,
+  logLevel: "warning",
+});
+for (const name of ["index.html", "icon.svg"]) await copyFile(`${sources}/${name}`, `${outdir}/${name}`);
+
+const libraries = Object.keys(metafile.inputs).flatMap(
+  (path) => /^node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
+);
+let notice = "";
+for (const directory of [...new Set(libraries)].sort()) {
+  const { name, version } = JSON.parse(await readFile(`${directory}/package.json`, "utf8"));
+  notice += `pkg:npm/${name.replace("@", "%40")}@${version}\n\n${await readFile(`${directory}/LICENSE`, "utf8")}\n`;
+}
+await mkdir(`${classes}/META-INF`, { recursive: true });
+await writeFile(`${classes}/META-INF/NOTICE`, notice);

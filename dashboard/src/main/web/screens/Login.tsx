@@ -1,0 +1,45 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { connect } from "../api/connection";
+import { logIn } from "../api/session";
+import { sentence } from "../text/format";
+import { Field } from "../ui/Action";
+import { Command, Notice } from "../ui/Page";
+import { Toast } from "../ui/Toast";
+
+export function Login({ reason }: { reason: string }): VNode {
+  const [token, setToken] = useState("");
+  const [failure, setFailure] = useState("");
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    logIn(token).then(
+      () => connect(),
+      (error: Error) => setFailure(error.message),
+    );
+  };
+  document.title = "Log in · Skein";
+  return (
+    <main class="door">
+      <h1>
+        <img src="icon.svg" alt="" width="28" height="28" />
+        Log in to Skein
+      </h1>
+      {(failure || reason) && <Notice condition="degraded">{sentence(failure || reason)}</Notice>}
+      <p>This command opens the dashboard with a single-use link:</p>
+      <Command text="skein dashboard" />
+      <form onSubmit={submit}>
+        <Field
+          label="Or paste a token"
+          type="password"
+          value={token}
+          onChange={setToken}
+          hint="An admin makes one with “skein token create”. The browser does not keep it."
+        />
+        <button type="submit" class="primary">
+          Log in
+        </button>
+      </form>
+      <Toast />
+    </main>
+  );
+}

@@ -1,0 +1,67 @@
+import { Fragment, type VNode } from "preact";
+import { useWatch } from "../api/hooks";
+import type { Schema } from "../api/types";
+import { href } from "../router";
+import { number } from "../text/format";
+import { Command, Page, Tabs } from "../ui/Page";
+import { Age } from "../ui/Status";
+import { Listing, Named, useListQuery } from "../ui/Table";
+
+const EXAMPLES = {
+  networks: "skein network create backend",
+  volumes: "skein service update --mount-add source=data,target=/data web",
+  configs: "skein config create nginx.conf ./nginx.conf",
+  secrets: "skein secret create password ./password.txt",
+};
+
+export function Resources(): VNode {
+  const tabs = Object.entries(EXAMPLES).map(([kind, example]) => [kind, () => <List kind={kind} example={example} />]);
+  return (
+    <Page title="Resources" about="What services use. The page never gets the data of a secret or a config.">
+      <Tabs tabs={Object.fromEntries(tabs)} />
+    </Page>
+  );
+}
+
+function List({ kind, example }: { kind: string; example: string }): VNode {
+  const { condition: _, ...query } = useListQuery();
+  const live = useWatch("/skein/v1/views/resources/{kind}", { ...query, kind });
+  return (
+    <Listing
+      noun={kind}
+      live={live}
+      keyOf={(row) => `${row.Name} ${row.Detail}`}
+      empty={
+        <>
+          There are no {kind}. Declare one in a stack's file, or make one with a command.
+          <Command text={example} />
+        </>
+      }
+      columns={[
+        { title: "Name", sort: "name", cell: (row) => <Named name={row.Name} below={row.Detail} /> },
+        {
+          title: "Stack",
+          style: "wide",
+          cell: ({ Stack }) => (Stack ? <a href={href(["stacks", Stack])}>{Stack}</a> : "–"),
+        },
+        { title: "Used by", cell: (row) => <Users row={row} /> },
+        { title: "Created", sort: "updated", style: "number wide", cell: (row) => <Age time={row.CreatedAt} /> },
+      ]}
+    />
+  );
+}
+
+function Users({ row: { UsedBy, UserCount } }: { row: Schema["ResourceRow"] }): VNode {
+  return (
+    <>
+      {UserCount === 0 && <span class="faint">No service</span>}
+      {UsedBy.map((name, index) => (
+        <Fragment key={name}>
+          {index > 0 && ", "}
+          <a href={href(["services", name])}>{name}</a>
+        </Fragment>
+      ))}
+      {UserCount > UsedBy.length && ` and ${number(UserCount - UsedBy.length)} more`}
+    </>
+  );
+}

@@ -1,0 +1,124 @@
+import type { VNode } from "preact";
+import { useRights, useWatch } from "../api/hooks";
+import type { Schema } from "../api/types";
+import { href } from "../router";
+import { command, count } from "../text/format";
+import { Charts } from "../ui/Charts";
+import { Icon } from "../ui/Icon";
+import { Differences, Events, Facts, Progress } from "../ui/Lists";
+import { Card, Empty, Loaded, Page, Tabs } from "../ui/Page";
+import { Status } from "../ui/Status";
+import { Logs } from "./Logs";
+import { RouteTable } from "./Routes";
+import { ServiceActions } from "./ServiceActions";
+import { Tasks } from "./Tasks";
+import { Terminal } from "./Terminal";
+
+export function Service({ name }: { name: string }): VNode {
+  const live = useWatch("/skein/v1/views/services/{id}", { id: name });
+  const row = live.data?.Service;
+  const manages = useRights().manages(row?.Stack ?? "");
+  return (
+    <Page
+      title={row?.Name ?? name}
+      parent="services"
+      status={row && <Status condition={row.Condition} />}
+      about={
+        row && (
+          <>
+            {row.RunningTasks} of {count(row.WantedTasks, "task")} running · {row.Mode} · {row.Image}
+            {row.Stack && (
+              <>
+                {" · in the stack "}
+                <a href={href(["stacks", row.Stack])}>{row.Stack}</a>
+              </>
+            )}
+          </>
+        )
+      }
+      actions={live.data && row && manages && <ServiceActions view={live.data} service={row} />}
+    >
+      <Loaded live={live}>{(view) => row && <Details view={view} service={row} manages={manages} />}</Loaded>
+    </Page>
+  );
+}
+
+function Details({
+  view,
+  service,
+  manages,
+}: {
+  view: Schema["ServiceView"];
+  service: Schema["ServiceRow"];
+  manages: boolean;
+}): VNode {
+  const { Rollout, Changes } = view;
+  return (
+    <Tabs
+      hidden={manages ? [] : ["logs", "terminal"]}
+      tabs={{
+        overview: () => (
+          <>
+            {Rollout && (
+              <Card title="Rollout">
+                <Progress rollout={Rollout} />
+              </Card>
+            )}
+            {view.Explanation && <Explanation explanation={view.Explanation} service={service} />}
+            <Tasks of={{ service: service.ID }} opensTerminals={manages} />
+            <Charts of={{ service: service.ID }} />
+            <Events events={view.Events} limit={10} />
+          </>
+        ),
+        logs: () => <Logs services={[service.ID]} words={["service", "logs"]} name={service.Name} />,
+        terminal: () => <Terminal service={service} />,
+        routes: () => <RouteTable routes={view.Routes} />,
+        settings: () => (
+          <div class="columns">
+            <Facts title="Settings" facts={view.Facts} />
+            <Card title="What the last update changed">
+              {Changes.length === 0 ? (
+                <Empty>No update has changed this service's settings.</Empty>
+              ) : (
+                <div class="inset">
+                  <Differences changes={Changes} />
+                </div>
+              )}
+            </Card>
+          </div>
+        ),
+      }}
+    />
+  );
+}
+
+function Explanation(props: {
+  explanation: Schema["ExplainServiceResponse"];
+  service: Schema["ServiceRow"];
+}): VNode | null {
+  const { AsDesired, Sentences = [], Slots = [], SlotsOmitted = 0 } = props.explanation;
+  const { Condition, Name } = props.service;
+  if (AsDesired && Condition !== "degraded" && Condition !== "failing") return null;
+  const shown = Slots.slice(0, 5);
+  const more = Slots.length - shown.length + SlotsOmitted;
+  return (
+    <Card title="What is going on" aside={<code class="faint">{command("service", "explain", Name)}</code>}>
+      <ul class="rows">
+        <li>
+          <Icon name={Condition} />
+          <div>
+            {Sentences.map((text) => (
+              <div key={text}>{text}</div>
+            ))}
+            {shown.map(({ Slot, Sentence }) => (
+              <p key={Slot}>
+                <strong>{Slot}</strong> {Sentence}
+              </p>
+            ))}
+            {more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
+          </div>
+        </li>
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,117 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../api/calls";
+import type { Schema } from "../api/types";
+import { href } from "../router";
+import { command, count } from "../text/format";
+import { Action, Field, Form, Warnings } from "../ui/Action";
+import { Differences } from "../ui/Lists";
+
+type Row = Schema["ServiceRow"];
+
+const change = (service: Row, body: Partial<Schema["ServiceChange"]>) =>
+  call("post", "/skein/v1/services/{id}/change", { id: service.ID }, body);
+
+export function ServiceActions({ view, service }: { view: Schema["ServiceView"]; service: Row }): VNode {
+  const { ID: id, Name } = service;
+  const remove = async () => {
+    await call("delete", "/services/{id}", { id });
+    location.hash = href(["services"]);
+    return null;
+  };
+  return (
+    <>
+      <Action label="Promote" kind="primary" isOffered={view.CanPromote}>
+        <Form
+          title={`Promote the canary of ${Name}?`}
+          command={command("service", "promote", Name)}
+          run={() => call("post", "/skein/v1/services/{id}/promote", { id })}
+          done={`The update of ${Name} goes on.`}
+        >
+          <p>The update goes on to all other tasks.</p>
+        </Form>
+      </Action>
+      <Action label="Scale" isOffered={view.Replicas !== undefined}>
+        <Scale service={service} replicas={view.Replicas ?? 0} />
+      </Action>
+      <Action label="Restart">
+        <Form
+          title={`Restart ${Name}?`}
+          command={command("service", "update", "--force", Name)}
+          run={() => change(service, { Restart: true })}
+          done={`${Name} is restarting.`}
+        >
+          <p>Each task is replaced by a new one, at the pace of the service's updates.</p>
+        </Form>
+      </Action>
+      <Action label="Change image" isOffered={view.HasImage}>
+        <Image service={service} />
+      </Action>
+      <Action label="Roll back" isOffered={view.CanRollBack}>
+        <Form
+          title={`Roll ${Name} back?`}
+          command={command("service", "rollback", Name)}
+          run={() => change(service, { RollBack: true })}
+          done={`${Name} is rolling back.`}
+        >
+          <p>The service returns to its previous settings.</p>
+          <Differences
+            changes={view.Changes.map(({ Path, Before, After }) => ({ Path, Before: After, After: Before }))}
+          />
+        </Form>
+      </Action>
+      <Action label="Remove" kind="danger">
+        <Form
+          title={`Remove ${Name}?`}
+          command={command("service", "rm", Name)}
+          confirm={Name}
+          run={remove}
+          done={`Removed ${Name}.`}
+        >
+          <p>Its tasks stop, and its settings and logs are removed. Its volumes stay.</p>
+        </Form>
+      </Action>
+    </>
+  );
+}
+
+function StackNote({ service }: { service: Row }): VNode | null {
+  return service.Stack ? <p class="faint">The next deployment of {service.Stack} applies what its file says.</p> : null;
+}
+
+function Scale({ service, replicas }: { service: Row; replicas: number }): VNode {
+  const [wanted, setWanted] = useState(String(replicas));
+  return (
+    <Form
+      title={`Scale ${service.Name}`}
+      command={command("service", "scale", `${service.Name}=${Number(wanted)}`)}
+      run={() => change(service, { Replicas: Number(wanted) })}
+      done={`Scaled ${service.Name} to ${count(Number(wanted), "replica")}.`}
+    >
+      <Field label="Replicas" type="number" value={wanted} onChange={setWanted} />
+      <Warnings texts={wanted === "0" && replicas > 0 ? ["With no replicas, the service stops answering."] : []} />
+      <StackNote service={service} />
+    </Form>
+  );
+}
+
+function Image({ service }: { service: Row }): VNode {
+  const [typed, setTyped] = useState(service.Image);
+  const image = typed.trim();
+  return (
+    <Form
+      title={`Change the image of ${service.Name}`}
+      command={command("service", "update", "--image", image, service.Name)}
+      run={() => change(service, { Image: image })}
+      done={`${service.Name} is set to ${image}.`}
+    >
+      <Field
+        label="Image"
+        value={typed}
+        onChange={setTyped}
+        hint="The same tag again updates to the image that it names now."
+      />
+      <StackNote service={service} />
+    </Form>
+  );
+}

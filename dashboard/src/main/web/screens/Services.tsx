@@ -1,0 +1,54 @@
+import type { VNode } from "preact";
+import { useWatch } from "../api/hooks";
+import { href } from "../router";
+import { Command, Page } from "../ui/Page";
+import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
+import { Listing, Named, useListQuery } from "../ui/Table";
+
+export function Services(): VNode {
+  return (
+    <Page title="Services">
+      <ServiceList />
+    </Page>
+  );
+}
+
+export function ServiceList({ stack }: { stack?: string }): VNode {
+  const live = useWatch("/skein/v1/views/services", { ...useListQuery(), stack });
+  return (
+    <Listing
+      noun="services"
+      live={live}
+      isPart={stack !== undefined}
+      keyOf={(row) => row.ID}
+      empty={
+        <>
+          There are no services. Deploy a Compose file, or create a single service.
+          <Command text="skein service create --name web --publish 8080:80 nginx" />
+        </>
+      }
+      columns={[
+        {
+          title: "Name",
+          sort: "name",
+          cell: (row) => <Named name={row.Name} link={href(["services", row.Name])} below={row.Image} />,
+        },
+        {
+          title: "Condition",
+          sort: "condition",
+          cell: (row) => (
+            <>
+              <Status condition={row.Condition} />
+              {row.Summary && <small>{row.Summary}</small>}
+            </>
+          ),
+        },
+        { title: "Tasks", style: "number", cell: (row) => `${row.RunningTasks}/${row.WantedTasks}` },
+        { title: "CPU", sort: "cpu", style: "number wide", cell: (row) => cpuOf(row.Load) },
+        { title: "Memory", sort: "memory", style: "number wide", cell: (row) => memoryOf(row.Load) },
+        { title: "Addresses", style: "wide", cell: (row) => row.Addresses.join(", ") || "–" },
+        { title: "Updated", sort: "updated", style: "number wide", cell: (row) => <Age time={row.UpdatedAt} /> },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,218 @@
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { call, type Failure } from "../api/calls";
+import { type Live, useRights, useWatch } from "../api/hooks";
+import type { Condition, Schema } from "../api/types";
+import { here, href, useParam } from "../router";
+import { capital, command, count, sentence } from "../text/format";
+import { Action, Form, Warnings } from "../ui/Action";
+import { Charts } from "../ui/Charts";
+import { Events, StackChanges } from "../ui/Lists";
+import { Card, Empty, Loaded, Notice, Page, Tabs } from "../ui/Page";
+import { Age, Status } from "../ui/Status";
+import { Named, Table } from "../ui/Table";
+import { Logs, STREAMS_MAX } from "./Logs";
+import { RouteTable } from "./Routes";
+import { ServiceList } from "./Services";
+import { Tasks } from "./Tasks";
+
+const CONDITIONS: Record<Schema["DeploymentState"] | Schema["StackServiceState"], Condition> = {
+  deploying: "changing",
+  deployed: "healthy",
+  superseded: "idle",
+  failed: "failing",
+  waiting: "idle",
+  starting: "changing",
+  verifying: "changing",
+  done: "healthy",
+};
+
+export function Stack({ name }: { name: string }): VNode {
+  const live = useWatch("/skein/v1/views/stacks/{name}", { name });
+  const row = live.data?.Stack;
+  const manages = useRights().manages(name);
+  return (
+    <Page
+      title={name}
+      parent="stacks"
+      status={row && <Status condition={row.Condition} />}
+      about={
+        row &&
+        `${count(row.Services?.Total ?? 0, "service")} · ${row.RunningTasks} of ${count(row.WantedTasks, "task")} running${row.Revision ? ` · revision ${row.Revision}` : ""}`
+      }
+      actions={
+        row &&
+        manages && (
+          <>
+            <Action label="Roll back" isOffered={row.Revision > 1}>
+              <Rollback stack={name} />
+            </Action>
+            <Action label="Remove" kind="danger">
+              <Removal stack={name} />
+            </Action>
+          </>
+        )
+      }
+    >
+      <Loaded live={live}>
+        {(view) => (
+          <Tabs
+            hidden={manages ? [] : ["logs"]}
+            tabs={{
+              overview: () => (
+                <>
+                  {view.Status && <Deployment status={view.Status} />}
+                  <ServiceList stack={name} />
+                  <Charts of={{ stack: name }} />
+                  <Events events={view.Events} limit={10} />
+                </>
+              ),
+              tasks: () => <Tasks of={{ stack: name }} />,
+              logs: () => <StackLogs stack={name} />,
+              routes: () => <RouteTable routes={view.Routes} />,
+              revisions: () => <Revisions stack={name} revisions={view.Revisions} manages={manages} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Deployment({ status }: { status: Schema["StackStatus"] }): VNode | null {
+  const { State, Revision, Message, Services = [] } = status;
+  if (State !== "deploying" && State !== "failed") return null;
+  return (
+    <Card title={`Deployment of revision ${Revision}`} aside={<Status condition={CONDITIONS[State]} text={State} />}>
+      {Message && <Notice condition={CONDITIONS[State]}>{sentence(Message)}</Notice>}
+      <Table
+        rows={Services}
+        keyOf={(row) => row.Name ?? ""}
+        columns={[
+          { title: "Service", cell: ({ Name = "", Message }) => <Named name={Name} below={Message} /> },
+          { title: "Step", cell: ({ State = "waiting" }) => <Status condition={CONDITIONS[State]} text={State} /> },
+          { title: "Tasks", style: "number", cell: (row) => `${row.AchievedTasks ?? 0}/${row.WantedTasks ?? 0}` },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function StackLogs({ stack }: { stack: string }): VNode {
+  const live = useWatch("/skein/v1/views/services", { stack, sort: "name", limit: STREAMS_MAX });
+  return (
+    <Loaded live={live} isPart>
+      {({ Rows, Total }) => (
+        <>
+          <Warnings
+            texts={
+              Total > Rows.length
+                ? [`Only the first ${Rows.length} services are shown. Each service has its own log.`]
+                : []
+            }
+          />
+          <Logs services={Rows.map(({ ID }) => ID)} words={["stack", "logs"]} name={stack} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][]; manages: boolean }): VNode {
+  const { stack, revisions, manages } = props;
+  const latest = revisions[0]?.Revision ?? 0;
+  const chosen = Number(useParam("revision")) || latest;
+  const live = useWatch(
+    "/skein/v1/views/stacks/{name}/revisions/{number}",
+    { name: stack, number: chosen },
+    { when: chosen > 0 },
+  );
+  if (revisions.length === 0) {
+    return (
+      <div class="card">
+        <Empty>Only “skein stack deploy” records revisions, and it has not deployed this stack.</Empty>
+      </div>
+    );
+  }
+  return (
+    <div class="columns">
+      <Card title="Revisions">
+        <ul class="rows picks">
+          {revisions.map(({ Revision = 0, State = "deployed", Message = "", User, CreatedAt }) => (
+            <li key={Revision} class={Revision === chosen ? "chosen" : undefined}>
+              <div>
+                <a href={here({ revision: Revision })} aria-current={Revision === chosen}>
+                  Revision {Revision}
+                </a>{" "}
+                <span class="faint">
+                  <Age time={CreatedAt} />
+                  {User && `, by ${User}`}
+                </span>
+                <p>{capital(Message)}</p>
+              </div>
+              <Status condition={CONDITIONS[State]} text={State} />
+            </li>
+          ))}
+        </ul>
+      </Card>
+      <Card
+        title={`What revision ${chosen} changed`}
+        aside={
+          <Action label="Roll back" subject={`to revision ${chosen}`} isOffered={manages && chosen !== latest}>
+            <Rollback stack={stack} to={chosen} />
+          </Action>
+        }
+      >
+        <Loaded live={live} isPart>
+          {({ Changes, Remark }) => (
+            <div class="inset">
+              {Remark && <p class="faint">{sentence(Remark)}</p>}
+              {(Changes.length > 0 || !Remark) && <StackChanges changes={Changes} />}
+            </div>
+          )}
+        </Loaded>
+      </Card>
+    </div>
+  );
+}
+
+function Rollback({ stack, to }: { stack: string; to?: number }): VNode {
+  const ask = (DryRun: boolean) =>
+    call("post", "/skein/v1/stacks/{name}/rollback", { name: stack }, { Revision: to, DryRun });
+  const [preview, setPreview] = useState<Live<Schema["DeployStackResponse"]>>({});
+  useEffect(() => {
+    ask(true).then(
+      (data) => setPreview({ data }),
+      (failure: Failure) => setPreview({ failure }),
+    );
+  }, []);
+  return (
+    <Form
+      title={`Roll ${stack} back${to ? ` to revision ${to}` : ""}?`}
+      command={command("stack", "rollback", ...(to ? ["--to", to] : []), stack)}
+      run={() => ask(false)}
+      done={`${stack} is rolling back.`}
+    >
+      <Loaded live={preview}>{({ Changes = [] }) => <StackChanges changes={Changes} />}</Loaded>
+    </Form>
+  );
+}
+
+function Removal({ stack }: { stack: string }): VNode {
+  const run = async () => {
+    const answer = await call("delete", "/skein/v1/stacks/{name}", { name: stack });
+    location.hash = href(["stacks"]);
+    return answer;
+  };
+  return (
+    <Form
+      title={`Remove ${stack}?`}
+      command={command("stack", "rm", stack)}
+      confirm={stack}
+      run={run}
+      done={`Removed ${stack}.`}
+    >
+      <p>Its services stop, and its networks, configs, secrets and revisions are removed. Its volumes stay.</p>
+    </Form>
+  );
+}

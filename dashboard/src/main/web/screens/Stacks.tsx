@@ -1,0 +1,35 @@
+import type { VNode } from "preact";
+import { useWatch } from "../api/hooks";
+import { href } from "../router";
+import { Command, Page } from "../ui/Page";
+import { Age, Counts, cpuOf, memoryOf, Status } from "../ui/Status";
+import { Listing, Named, useListQuery } from "../ui/Table";
+
+export function Stacks(): VNode {
+  const live = useWatch("/skein/v1/views/stacks", useListQuery());
+  return (
+    <Page title="Stacks">
+      <Listing
+        noun="stacks"
+        live={live}
+        keyOf={(row) => row.Name}
+        empty={
+          <>
+            There are no stacks. Deploy the Compose file of a project from its directory.
+            <Command text="skein stack deploy" />
+          </>
+        }
+        columns={[
+          { title: "Name", sort: "name", cell: (row) => <Named name={row.Name} link={href(["stacks", row.Name])} /> },
+          { title: "Condition", sort: "condition", cell: (row) => <Status condition={row.Condition} /> },
+          { title: "Services", style: "wide", cell: (row) => <Counts tally={row.Services} /> },
+          { title: "Tasks", style: "number", cell: (row) => `${row.RunningTasks}/${row.WantedTasks}` },
+          { title: "CPU", sort: "cpu", style: "number wide", cell: (row) => cpuOf(row.Load) },
+          { title: "Memory", sort: "memory", style: "number wide", cell: (row) => memoryOf(row.Load) },
+          { title: "Revision", style: "number wide", cell: (row) => row.Revision || "–" },
+          { title: "Updated", sort: "updated", style: "number wide", cell: (row) => <Age time={row.UpdatedAt} /> },
+        ]}
+      />
+    </Page>
+  );
+}

@@ -1,0 +1,66 @@
+import type { VNode } from "preact";
+import { useWatch } from "../api/hooks";
+import { here, href } from "../router";
+import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
+import { Choices, Listing, Named, useChoice, useListQuery } from "../ui/Table";
+
+const SCOPES = ["current", "with ended"];
+
+export function Tasks(props: {
+  of: { service?: string; stack?: string; node?: string };
+  opensTerminals?: boolean;
+}): VNode {
+  const { of, opensTerminals = false } = props;
+  const all = useChoice("tasks", SCOPES) !== "current";
+  const live = useWatch("/skein/v1/views/tasks", { ...useListQuery(), ...of, all });
+  return (
+    <Listing
+      noun="tasks"
+      live={live}
+      isPart
+      tools={<Choices name="tasks" label="Which tasks" choices={SCOPES} />}
+      keyOf={(row) => row.ID}
+      empty={of.node ? "No task runs on this node." : "No task runs. Scale the service up, or look at the ended tasks."}
+      columns={[
+        {
+          title: "Task",
+          sort: "name",
+          cell: (row) => (
+            <>
+              <Named name={row.Name} link={of.service ? undefined : href(["services", row.Service])} />
+              {!row.Current && <span class="tag">earlier spec</span>}
+            </>
+          ),
+        },
+        {
+          title: "State",
+          sort: "condition",
+          cell: (row) => (
+            <>
+              <Status condition={row.Condition} text={row.State} />
+              {row.Message && <small>{row.Message}</small>}
+            </>
+          ),
+        },
+        !of.node && {
+          title: "Node",
+          cell: (row) => (row.NodeID ? <a href={href(["nodes", row.NodeID])}>{row.Node}</a> : "–"),
+        },
+        { title: "Image", style: "wide faint", cell: (row) => row.Image },
+        { title: "CPU", sort: "cpu", style: "number wide", cell: (row) => cpuOf(row.Load) },
+        { title: "Memory", sort: "memory", style: "number wide", cell: (row) => memoryOf(row.Load) },
+        { title: "Since", sort: "updated", style: "number wide", cell: (row) => <Age time={row.Since} /> },
+        opensTerminals && {
+          title: "Open",
+          style: "buttons wide",
+          cell: (row) =>
+            row.State === "running" && (
+              <a href={here({ tab: "terminal", task: row.Name })} aria-label={`Terminal in ${row.Name}`}>
+                Terminal
+              </a>
+            ),
+        },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,253 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../api/calls";
+import { useRights, useWatch } from "../api/hooks";
+import type { Schema } from "../api/types";
+import { capital, command } from "../text/format";
+import { Action, Field, Form } from "../ui/Action";
+import { Command, Empty, Loaded, Page, Tabs } from "../ui/Page";
+import { Age } from "../ui/Status";
+import { Named, Table } from "../ui/Table";
+
+type Role = Schema["UserRole"];
+
+const ROLES: Record<Role, string> = {
+  viewer: "Sees the cluster, but no secret, token, log or value of a variable.",
+  deployer: "Manages the named stacks, with their logs and terminals, and reaches nothing else.",
+  admin: "May do everything, which includes acting as root on every node.",
+};
+const KINDS: Record<Schema["TokenKind"], string> = { api: "API token", link: "Link", session: "Session" };
+const DAY_NANOS = 86_400e9;
+
+const wordsOf = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
+const sharesOf = (spec?: Schema["UserSpec"]): string[] =>
+  (spec?.Shares ?? []).map(({ Kind, Name }) => `${Kind}:${Name}`);
+
+export function Users(): VNode {
+  return (
+    <Page
+      title="Users"
+      about="A daemon's socket and client certificates are admins without being listed here."
+      actions={
+        <Action label="Add a user" kind="primary" isOffered={useRights().isAdmin}>
+          <UserForm />
+        </Action>
+      }
+    >
+      <Tabs tabs={{ users: () => <UserList />, tokens: () => <TokenList /> }} />
+    </Page>
+  );
+}
+
+function UserList(): VNode {
+  const live = useWatch("/skein/v1/users", {});
+  return (
+    <Loaded live={live}>
+      {(users) => (
+        <div class="card">
+          {users.length === 0 ? (
+            <Empty>There are no users. Add one to give a colleague a look, or a CI job one stack.</Empty>
+          ) : (
+            <Table
+              rows={users}
+              keyOf={(user) => user.ID ?? ""}
+              columns={[
+                { title: "Name", cell: ({ Spec }) => <Named name={Spec?.Name ?? ""} /> },
+                { title: "Role", cell: ({ Spec }) => capital(Spec?.Role ?? "") },
+                {
+                  title: "Stacks",
+                  style: "wide",
+                  cell: ({ Spec }) => Spec?.Stacks?.join(", ") || (Spec?.Role === "deployer" ? "None" : "All"),
+                },
+                { title: "Shared with them", style: "wide", cell: ({ Spec }) => sharesOf(Spec).join(", ") || "–" },
+                { title: "Actions", style: "buttons", cell: (user) => <UserActions user={user} /> },
+              ]}
+            />
+          )}
+        </div>
+      )}
+    </Loaded>
+  );
+}
+
+function UserActions({ user }: { user: Schema["User"] }): VNode {
+  const name = user.Spec?.Name ?? "";
+  return (
+    <div class="actions">
+      <Action label="New token" subject={`for ${name}`}>
+        <TokenForm user={name} />
+      </Action>
+      <Action label="Edit" subject={name}>
+        <UserForm user={user} />
+      </Action>
+      <Action label="Remove" subject={name} kind="danger">
+        <Form
+          title={`Remove ${name}?`}
+          command={command("user", "rm", name)}
+          run={() => call("delete", "/skein/v1/users/{id}", { id: user.ID })}
+          done={`Removed ${name}.`}
+        >
+          <p>The user's tokens and sessions end at once. The user's stacks keep running.</p>
+        </Form>
+      </Action>
+    </div>
+  );
+}
+
+function UserForm(props: { user?: Schema["User"] }): VNode {
+  // An edit applies to the version that the form began with, so it can't undo someone else's.
+  const [user] = useState(props.user);
+  const was = user?.Spec;
+  const [name, setName] = useState(was?.Name ?? "");
+  const [role, setRole] = useState<Role>(was?.Role ?? "viewer");
+  const [stackText, setStacks] = useState(was?.Stacks?.join(" ") ?? "");
+  const [shareText, setShares] = useState(sharesOf(was).join(" "));
+  const stacks = role === "admin" ? [] : wordsOf(stackText);
+  const shares = role === "deployer" ? wordsOf(shareText) : [];
+  const flags = (flag: string, before: string[], after: string[]): string[] => [
+    ...after.filter((each) => !before.includes(each)).flatMap((each) => [user ? `${flag}-add` : flag, each]),
+    ...before.filter((each) => !after.includes(each)).flatMap((each) => [`${flag}-rm`, each]),
+  ];
+  const run = async () => {
+    const Shares = shares.map((text) => {
+      const [kind, ...rest] = text.split(":");
+      return { Kind: kind as Schema["ShareKind"], Name: rest.join(":") };
+    });
+    const spec = { ...was, Name: name, Role: role, Stacks: stacks, Shares };
+    if (user) await call("post", "/skein/v1/users/{id}/update", { id: user.ID, version: user.Version?.Index }, spec);
+    else await call("post", "/skein/v1/users", {}, spec);
+    return null;
+  };
+  return (
+    <Form
+      title={user ? `Edit ${name}` : "Add a user"}
+      command={command(
+        "user",
+        user ? "update" : "create",
+        name || "NAME",
+        "--role",
+        role,
+        ...flags("--stack", was?.Stacks ?? [], stacks),
+        ...flags("--share", sharesOf(was), shares),
+      )}
+      run={run}
+      done={user ? `Changed ${name}.` : `Added ${name}, who needs a token to log in.`}
+    >
+      {!user && <Field label="Name" value={name} onChange={setName} />}
+      <Field
+        label="Role"
+        value={role}
+        onChange={(value) => setRole(value as Role)}
+        options={Object.keys(ROLES)}
+        hint={ROLES[role]}
+      />
+      {role !== "admin" && (
+        <Field
+          label="Stacks"
+          value={stackText}
+          onChange={setStacks}
+          isOptional={role === "viewer"}
+          hint={`Names, separated by spaces.${role === "viewer" ? " Without any, a viewer sees all." : ""}`}
+        />
+      )}
+      {role === "deployer" && (
+        <Field
+          label="Shared with them"
+          value={shareText}
+          onChange={setShares}
+          isOptional
+          hint="What their services may use besides, such as network:database or host:shop.example.com."
+        />
+      )}
+    </Form>
+  );
+}
+
+function TokenForm({ user }: { user: string }): VNode {
+  const [description, setDescription] = useState("");
+  const [days, setDays] = useState("90 days");
+  const lifetime = Number.parseInt(days, 10);
+  const run = async () => {
+    const made = await call(
+      "post",
+      "/skein/v1/tokens",
+      {},
+      { User: user, Description: description, Lifetime: lifetime * DAY_NANOS },
+    );
+    const show = (
+      <>
+        <p>
+          Copy the token now: the cluster keeps only its hash. It logs in to this page, and works in the variable
+          SKEIN_TOKEN.
+        </p>
+        <Command text={made.Token ?? ""} label="the token" />
+      </>
+    );
+    return { show };
+  };
+  return (
+    <Form
+      title={`New token for ${user}`}
+      command={command(
+        "token",
+        "create",
+        user,
+        "--expires",
+        `${lifetime}d`,
+        ...(description ? ["--description", description] : []),
+      )}
+      run={run}
+    >
+      <Field label="What it is for" value={description} onChange={setDescription} isOptional />
+      <Field
+        label="Expires after"
+        value={days}
+        onChange={setDays}
+        options={["1 day", "7 days", "30 days", "90 days", "365 days"]}
+      />
+    </Form>
+  );
+}
+
+function TokenList(): VNode {
+  const live = useWatch("/skein/v1/tokens", {});
+  return (
+    <Loaded live={live}>
+      {(tokens) => (
+        <div class="card">
+          <Table
+            rows={tokens}
+            keyOf={(token) => token.ID ?? ""}
+            columns={[
+              { title: "User", cell: ({ User = "", Description }) => <Named name={User} below={Description} /> },
+              { title: "Kind", cell: ({ Kind = "api" }) => KINDS[Kind] },
+              { title: "ID", style: "wide", cell: ({ ID }) => <code>{ID}</code> },
+              { title: "Created", style: "number wide", cell: (token) => <Age time={token.CreatedAt} /> },
+              {
+                title: "Expires",
+                style: "number",
+                cell: ({ ExpiresAt }) => (ExpiresAt ? <Age time={ExpiresAt} /> : "Never"),
+              },
+              {
+                title: "Actions",
+                style: "buttons",
+                cell: ({ ID: id, User }) => (
+                  <Action label="Revoke" subject={`the token ${id}`} kind="danger">
+                    <Form
+                      title={`Revoke a token of ${User}?`}
+                      command={command("token", "rm", id)}
+                      run={() => call("delete", "/skein/v1/tokens/{id}", { id })}
+                      done="Revoked the token."
+                    >
+                      <p>It ends at once, with its open streams and the sessions that were made with it.</p>
+                    </Form>
+                  </Action>
+                ),
+              },
+            ]}
+          />
+        </div>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,169 @@
+// Every action asks first, in a dialog that shows the command that does the same.
+import { type ComponentChildren, createContext, type VNode } from "preact";
+import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { sentence } from "../text/format";
+import { Command, Notice } from "./Page";
+import { toast } from "./Toast";
+
+const Dialog = createContext({ close: (): void => undefined, titleId: "", label: "", isDangerous: false });
+
+interface ActionProps {
+  label: string;
+  /** Tells buttons with the same label apart, for screen readers. */
+  subject?: string;
+  kind?: "primary" | "danger";
+  /** An action that ceases to be offered keeps its open dialog. */
+  isOffered?: boolean;
+  /** A Form, which is made anew each time that the dialog opens. */
+  children: ComponentChildren;
+}
+
+export function Action({ label, subject, kind, isOffered = true, children }: ActionProps): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const dialog = useRef<HTMLDialogElement>(null);
+  const titleId = useId();
+  useLayoutEffect(() => {
+    if (isOpen) dialog.current?.showModal();
+  }, [isOpen]);
+  const close = (): void => dialog.current?.close();
+  return (
+    <>
+      {isOffered && (
+        <button type="button" class={kind} aria-label={subject && `${label} ${subject}`} onClick={() => setOpen(true)}>
+          {label}
+        </button>
+      )}
+      {isOpen && (
+        <dialog ref={dialog} aria-labelledby={titleId} onClose={() => setOpen(false)}>
+          <Dialog.Provider value={{ close, titleId, label, isDangerous: kind === "danger" }}>
+            {children}
+          </Dialog.Provider>
+        </dialog>
+      )}
+    </>
+  );
+}
+
+interface FormProps {
+  title: string;
+  command?: string;
+  /** Without it, the dialog only informs. Its warnings, or what it says to show, stay until they are read. */
+  run?(): Promise<{ Warnings?: string[] | null; show?: VNode } | null>;
+  /** What a toast says after `run`. */
+  done?: string;
+  /** A name that the user must type first, for what can't be undone. */
+  confirm?: string;
+  children?: ComponentChildren;
+}
+
+export function Form({ title, command, run, done, confirm, children }: FormProps): VNode {
+  const { close, titleId, label, isDangerous } = useContext(Dialog);
+  const [isBusy, setBusy] = useState(false);
+  const [failure, setFailure] = useState("");
+  const [outcome, setOutcome] = useState<VNode>();
+  const [typed, setTyped] = useState("");
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    setBusy(true);
+    setFailure("");
+    try {
+      const answer = await run?.();
+      const warnings = answer?.Warnings ?? [];
+      if (done) toast(done);
+      if (answer?.show || warnings.length > 0) setOutcome(answer?.show ?? <Warnings texts={warnings} />);
+      else close();
+    } catch (error) {
+      setFailure(error instanceof Error ? error.message : String(error));
+    } finally {
+      setBusy(false);
+    }
+  };
+  const asks = run !== undefined && outcome === undefined;
+  return (
+    <form onSubmit={submit}>
+      <h2 id={titleId}>{title}</h2>
+      {outcome ?? children}
+      {asks && confirm && <Field label={`Type ${confirm} to confirm`} value={typed} onChange={setTyped} />}
+      {command && !outcome && (
+        <div class="same">
+          <span>The same on the command line</span>
+          <Command text={command} />
+        </div>
+      )}
+      {failure && <Notice condition="failing">{sentence(failure)}</Notice>}
+      <div class="buttons">
+        <button type="button" onClick={close}>
+          {asks ? "Cancel" : "Close"}
+        </button>
+        {asks && (
+          <button
+            type="submit"
+            class={isDangerous ? "primary danger" : "primary"}
+            disabled={isBusy || (confirm !== undefined && typed !== confirm)}
+          >
+            {isBusy ? "Working…" : label}
+          </button>
+        )}
+      </div>
+    </form>
+  );
+}
+
+export function Warnings({ texts }: { texts: string[] }): VNode {
+  return (
+    <>
+      {texts.map((text) => (
+        <Notice key={text} condition="degraded">
+          {sentence(text)}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+interface FieldProps {
+  label: string;
+  value: string;
+  onChange(value: string): void;
+  hint?: string;
+  isOptional?: boolean;
+  type?: "number" | "password";
+  /** Makes it a choice. */
+  options?: readonly string[];
+}
+
+export function Field({ label, value, onChange, hint, isOptional, type, options }: FieldProps): VNode {
+  const id = useId();
+  const shared = {
+    id,
+    value,
+    "aria-describedby": hint && `${id}-hint`,
+    onInput: (event: Event) => onChange((event.currentTarget as HTMLInputElement).value),
+  };
+  const typed = {
+    ...shared,
+    required: !isOptional,
+    autocomplete: "off",
+    autocapitalize: "off",
+    spellcheck: false,
+  } as const;
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {options ? (
+        <select {...shared}>
+          {options.map((option) => (
+            <option key={option}>{option}</option>
+          ))}
+        </select>
+      ) : type === "number" ? (
+        <input {...typed} type="number" min={0} />
+      ) : type === "password" ? (
+        <input {...typed} type="password" />
+      ) : (
+        <input {...typed} type="text" />
+      )}
+      {hint && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}

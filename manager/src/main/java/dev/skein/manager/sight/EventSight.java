@@ -3,6 +3,7 @@ package dev.skein.manager.sight;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.proto.v1.Event;
 import dev.skein.state.Kinds;
+import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -26,12 +27,16 @@ final class EventSight {
     if (kind.isEmpty() || !sight.sees(kind.get(), name, stack)) {
       return null;
     }
+    var shown = event.toBuilder();
+    if (kind.get().equals(Kinds.IMAGE) && !sight.seesAll()) {
+      // The image may have tags of other stacks too.
+      shown.removeAttributes("tags.old").removeAttributes("tags.new");
+    }
     if (kind.get().equals(Kinds.NODE)
         || (sight.seesValues() && !kind.get().equals(Kinds.CLUSTER))) {
-      return event;
+      return shown.build();
     }
-    var shown = event.toBuilder();
-    for (var key : event.getAttributesMap().keySet()) {
+    for (var key : Set.copyOf(shown.getAttributesMap().keySet())) {
       if (!SHOWN.matcher(key).matches() && !Redaction.isShownLabel(key)) {
         shown.putAttributes(key, Redaction.HIDDEN);
       }

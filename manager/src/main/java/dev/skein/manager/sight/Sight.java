@@ -16,7 +16,6 @@ import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RootCa;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.Share;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.Task;
@@ -24,6 +23,7 @@ import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -38,11 +38,13 @@ public final class Sight {
 
   private final Principal principal;
   private final ClusterState state;
+  private final Tenant tenant;
   private final Map<String, Redaction> redactions = new HashMap<>();
 
   private Sight(Principal principal, ClusterState state) {
     this.principal = principal;
     this.state = state;
+    this.tenant = new Tenant(principal, state);
   }
 
   public static Sight of(Principal principal, ClusterState state) {
@@ -79,15 +81,13 @@ public final class Sight {
 
   /// The empty name stands for what belongs to no stack.
   public boolean seesStack(String name) {
-    return seesAll() || (Principals.has(principal, UserRole.USER_ROLE_VIEWER) && isOwn(name));
+    return seesAll()
+        || (Principals.has(principal, UserRole.USER_ROLE_VIEWER) && tenant.hasStack(name));
   }
 
   public boolean mayChangeStack(String name) {
-    return isAdmin() || (principal.getRole() == UserRole.USER_ROLE_DEPLOYER && isOwn(name));
-  }
-
-  private boolean isOwn(String stack) {
-    return !stack.isEmpty() && principal.getStacksList().contains(stack);
+    return isAdmin()
+        || (principal.getRole() == UserRole.USER_ROLE_DEPLOYER && tenant.hasStack(name));
   }
 
   public boolean sees(@Nullable Service service) {
@@ -109,7 +109,7 @@ public final class Sight {
               sees(kind, network.getSpec().getName(), Stacks.owner(kind, object));
           case Config config -> sees(kind, config.getSpec().getName(), Stacks.owner(kind, object));
           case Stack stack -> seesStack(stack.getSpec().getName());
-          case Image image -> seesAll() || image.getTagsList().stream().anyMatch(this::seesTag);
+          case Image image -> seesAll() || tenant.mayUse(image);
           default -> sees(kind, "", "");
         };
   }
@@ -123,32 +123,18 @@ public final class Sight {
           case OBJECT_KIND_SERVICE, OBJECT_KIND_TASK -> seesStack(stack);
           case OBJECT_KIND_STACK -> seesStack(name);
           case OBJECT_KIND_NETWORK ->
-              seesStack(stack) || isShared(ShareKind.SHARE_KIND_NETWORK, name);
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_NETWORK, name);
           case OBJECT_KIND_SECRET ->
-              seesStack(stack) || isShared(ShareKind.SHARE_KIND_SECRET, name);
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_SECRET, name);
           case OBJECT_KIND_CONFIG ->
-              seesStack(stack) || isShared(ShareKind.SHARE_KIND_CONFIG, name);
+              seesStack(stack) || tenant.isShared(ShareKind.SHARE_KIND_CONFIG, name);
           case OBJECT_KIND_IMAGE -> seesAll() || seesTag(name);
           case null, default -> false;
         };
   }
 
-  /// Whether an admin has shared the object of exactly this name.
-  public boolean isShared(ShareKind kind, String name) {
-    return principal.getSharesList().stream()
-        .anyMatch(share -> share.getKind() == kind && share.getName().equals(name));
-  }
-
   private boolean seesTag(String tag) {
-    if (!ImageName.isValid(tag)) {
-      return false;
-    }
-    var repository = ImageName.parse(tag).fullRepository();
-    return principal.getSharesList().stream()
-        .filter(share -> share.getKind() == ShareKind.SHARE_KIND_IMAGE)
-        .map(Share::getName)
-        .filter(ImageName::isValid)
-        .anyMatch(name -> ImageName.parse(name).fullRepository().equals(repository));
+    return ImageName.isValid(tag) && tenant.mayUse(ImageName.parse(tag));
   }
 
   // ---- Which values
@@ -167,7 +153,8 @@ public final class Sight {
     }
     if (message instanceof Image image && !seesAll()) {
       var tags = image.getTagsList().stream().filter(this::seesTag).toList();
-      return (M) redacted(image, image.toBuilder().clearTags().addAllTags(tags).build());
+      var shown = image.toBuilder().clearRepositories().clearTags().addAllTags(tags);
+      return (M) redacted(image, shown.build());
     }
     if (message instanceof Cluster cluster && !isAdmin()) {
       return (M) redaction(cluster).apply(outline(cluster));

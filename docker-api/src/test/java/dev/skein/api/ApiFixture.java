@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Random;
 import java.util.function.UnaryOperator;
 
@@ -45,13 +46,16 @@ final class ApiFixture implements AutoCloseable {
   private final Server controlServer;
   private final ManagedChannel channel;
 
-  private ApiFixture(BindableService served, ApiLimits limits, UnaryOperator<ApiConfig> configure)
+  private ApiFixture(
+      List<? extends BindableService> served, ApiLimits limits, UnaryOperator<ApiConfig> configure)
       throws IOException {
-    control = served instanceof FakeControl fake ? fake : new FakeControl();
+    control = served.getFirst() instanceof FakeControl fake ? fake : new FakeControl();
     directory = Files.createTempDirectory("skein-api");
     socket = directory.resolve("run").resolve("x.sock");
     var name = directory.toString();
-    controlServer = InProcessServerBuilder.forName(name).addService(served).build().start();
+    var server = InProcessServerBuilder.forName(name);
+    served.forEach(server::addService);
+    controlServer = server.build().start();
     channel = InProcessChannelBuilder.forName(name).build();
     var config = configure.apply(ApiConfig.of(socket, directory, "0.1.0").withLimits(limits));
     try {
@@ -78,16 +82,16 @@ final class ApiFixture implements AutoCloseable {
   }
 
   static ApiFixture inactive(ApiLimits limits) throws IOException {
-    return new ApiFixture(new FakeControl(), limits, config -> config);
+    return new ApiFixture(List.of(new FakeControl()), limits, config -> config);
   }
 
   /// Before another control API than the fake; its node is in no swarm yet.
-  static ApiFixture over(BindableService control) throws IOException {
-    return new ApiFixture(control, ApiLimits.DEFAULT, config -> config);
+  static ApiFixture over(BindableService... leader) throws IOException {
+    return new ApiFixture(List.of(leader), ApiLimits.DEFAULT, config -> config);
   }
 
   static ApiFixture withTls(ApiConfig.Tls tls) throws IOException {
-    var fixture = new ApiFixture(new FakeControl(), LIMITS, config -> config.withTls(tls));
+    var fixture = new ApiFixture(List.of(new FakeControl()), LIMITS, config -> config.withTls(tls));
     fixture.seed();
     return fixture;
   }

@@ -116,8 +116,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
                           .setObject(Object.newBuilder().setTask(task))
                           .setTaskDetail(detail(task)));
       case OBJECT_KIND_CLUSTER -> response.setObject(Object.newBuilder().setCluster(cluster));
-      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
-      default -> throw new AssertionError(request);
+      default -> {}
     }
     if (response.hasObject()) {
       answer(answer, response.build());
@@ -170,8 +169,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
       }
       case OBJECT_KIND_CLUSTER -> answer.onNext(page(Object.newBuilder().setCluster(cluster)));
       // There are none.
-      case OBJECT_KIND_NETWORK, OBJECT_KIND_CONFIG, OBJECT_KIND_SECRET -> {}
-      default -> throw new AssertionError(request);
+      default -> {}
     }
     answer.onCompleted();
   }

@@ -150,6 +150,7 @@ final class AuthenticatorTest {
       assertThat(refusal("guess", ADDRESS).httpStatus()).isEqualTo(401);
       assertThat(refusal("guess", "2001:db8::" + i).httpStatus()).isEqualTo(401);
     }
+    assertThat(refusal("guess", ADDRESS)).hasMessageContainingAll("too many", "no token");
     assertThat(refusal("guess", ADDRESS).headers()).containsKey("Retry-After");
     assertThat(refusal("guess", "2001:db8::ff").httpStatus()).isEqualTo(429);
     assertThat(refusal("guess", "192.0.2.2").httpStatus()).isEqualTo(401);
@@ -190,6 +191,9 @@ final class AuthenticatorTest {
     assertThat(refusal(token.text(), ADDRESS).httpStatus()).isEqualTo(503);
     now = now.plusSeconds(16);
     assertThat(stream.get()).isEqualTo(End.UNSURE);
+
+    follower.replica = null;
+    assertThat(refusal(token.text(), ADDRESS)).hasMessageContaining("ask a manager");
   }
 
   /// Ends when its listener is told.

@@ -227,7 +227,12 @@ final class HttpConnection implements Closeable {
     while (true) {
       int c = in.read();
       if (c < 0) {
-        throw new IOException("the connection was closed before the answer was complete");
+        throw new IOException(
+            "the connection was closed before the answer was complete"
+                + (token == null
+                    ? ""
+                    : ": the manager has stopped, or your token or your rights have ended (see"
+                          + " 'skein user whoami')"));
       }
       if (c == '\n') {
         int end = line.length();

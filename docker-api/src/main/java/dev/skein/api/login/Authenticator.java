@@ -158,7 +158,7 @@ public final class Authenticator {
   }
 
   private ApiException refusal(Principal who, String address, String reason, String message) {
-    failures.add(address);
+    failures.add(address, message);
     monitor.recordFailedCall(
         AuditRecord.newBuilder()
             .setUser(Principals.audited(who))

@@ -31,13 +31,12 @@ final class FailedLogins {
   /// Counts a failure.
   ///
   /// @throws ApiException 429 if the address had used up its failures
-  synchronized void add(String address) {
+  synchronized void add(String address, String cause) {
     if (failures.merge(key(address), 1, Integer::sum) > FAILURES_MAX) {
       var seconds = clock.instant().until(since.plus(WINDOW)).toSeconds() + 1;
       throw new ApiException(
           429,
-          "too many failed logins from this address: check the token, and try again in %d s"
-              .formatted(seconds),
+          "too many failed logins from this address, for %d s more: %s".formatted(seconds, cause),
           Map.of("Retry-After", Long.toString(seconds)));
     }
   }

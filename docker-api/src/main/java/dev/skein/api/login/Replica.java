@@ -57,6 +57,7 @@ final class Replica {
   ///
   /// @throws ApiException 503 without a leader
   ClusterState latest() throws InterruptedException {
+    var _ = state(); // Refuses on a worker.
     var begunBefore = rounds.get();
     synchronized (this) {
       if (rounds.get() == begunBefore) {

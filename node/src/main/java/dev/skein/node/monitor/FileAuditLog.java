@@ -70,7 +70,8 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
 
   @Override
   public void recordFailedCall(AuditRecord.Builder record) {
-    if (isNew(List.of(record.getUser(), record.getFrom(), record.getAction()))) {
+    if (isNew(
+        List.of(record.getUser(), record.getFrom(), record.getAction(), record.getReason()))) {
       append(refusals, record);
     }
   }

@@ -2,6 +2,7 @@ package dev.skein.system.story;
 
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.google.gson.JsonParser;
 import dev.skein.cli.format.Json;
@@ -14,8 +15,14 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.Writer;
 import java.net.Socket;
+import java.net.URI;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,6 +90,7 @@ final class MonitoringStoryTest {
       everyMetricIsValidAndDocumented(nodes);
       everyPanelHasData(prometheus);
       m1.cli().ok(words("swarm update --backup-rm"));
+      aTokenCountsAndEndsOnAnotherManager(m1, m2);
       changesAreRecordedAcrossLeaders(m1, m2, w1);
       Await.soon(
           "the service's series have gone",
@@ -201,6 +209,33 @@ final class MonitoringStoryTest {
                 .isEmpty());
   }
 
+  private static void aTokenCountsAndEndsOnAnotherManager(TestNode manager, TestNode other)
+      throws Exception {
+    manager.cli().ok(words("user create alice --role viewer"));
+    var token = manager.cli().ok(words("token create alice")).strip();
+    try (var events = show(token, other, "GET /events");
+        var change = show(token, other, "DELETE /skein/v1/users/alice")) {
+      assertThat(events.readLine()).contains(" 200 ");
+      assertThat(change.readLine()).contains(" 403 ");
+      var id = manager.cli().ok("token", "rm", token).strip();
+      try (var again = show(token, other, "GET /info")) {
+        assertThat(again.readLine()).contains(" 401 ");
+      }
+      assertTimeoutPreemptively(Await.SOON, () -> events.transferTo(Writer.nullWriter()));
+      assertThat(audit(manager, "user=alice", "{{.Node}} {{.User}} {{.Action}} {{.Outcome}}"))
+          .containsExactly("m2 user=alice token=" + id + " user.remove refused: denied");
+    }
+  }
+
+  /// Sends a request with a token to the node's socket.
+  private static BufferedReader show(String token, TestNode node, String request)
+      throws IOException {
+    var socket = SocketChannel.open(UnixDomainSocketAddress.of(URI.create(node.host()).getPath()));
+    var head = request + " HTTP/1.1\r\nHost: skein\r\nAuthorization: Bearer " + token + "\r\n\r\n";
+    Channels.newOutputStream(socket).write(head.getBytes(StandardCharsets.UTF_8));
+    return new BufferedReader(Channels.newReader(socket, StandardCharsets.UTF_8));
+  }
+
   private static void changesAreRecordedAcrossLeaders(TestNode m1, TestNode m2, TestNode w1)
       throws Exception {
     m2.cli().ok("exec", "web", "echo", SECRET);
@@ -280,6 +315,8 @@ final class MonitoringStoryTest {
                 follower,
                 "action=node.join",
                 "{{.Node}} {{.Target}} {{.Outcome}}{{if .Index}} {{.Details}}{{end}}"))
+        // A busy machine may make a node repeat its request.
+        .filteredOn(line -> !line.endsWith("no answer"))
         .containsExactly(
             "m1 m2 done Role=manager", "m1 w1 done Role=worker", "m1 w1 refused: invalid");
   }

@@ -3,14 +3,10 @@ package dev.skein.manager.usage;
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
-import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /// Reads the sum of some services or nodes over a range that ends now. Lives for one answer.
 final class Chart {
@@ -21,18 +17,18 @@ final class Chart {
 
   private static final MathContext DIGITS = new MathContext(3);
 
-  private record Found(long start, Row sum) {}
-
   private final UsageStore store;
-  private final StepRecord.Keys keys;
+  private final long[] keys;
+  private final long recorded;
 
-  Chart(UsageStore store, Collection<String> ids) {
+  Chart(UsageStore store, List<String> ids, long now) {
     this.store = store;
-    this.keys = StepRecord.Keys.of(ids.stream().map(Row::key).collect(Collectors.toSet()));
+    this.keys = Row.keys(ids.stream());
+    this.recorded = Tier.FINE.stepAt(now - GRACE_SECONDS);
   }
 
   /// @param range seconds, at most as many as [Tier#HOUR] keeps
-  UsageHistory.Builder read(long now, int range, List<Measure> measures) throws IOException {
+  UsageHistory.Builder read(int range, List<Measure> measures) {
     var wanted = Math.ceilDiv(range, STEPS_MAX);
     var tier = Tier.HOUR;
     while (tier != Tier.FINE && tier.step > wanted && tier.finer().kept >= range) {
@@ -40,19 +36,14 @@ final class Chart {
     }
     var step = Math.ceilDiv(wanted, tier.step) * tier.step;
     var steps = Math.ceilDiv(range, step);
-    var recorded = Tier.FINE.stepAt(now - GRACE_SECONDS);
     var start = (Math.ceilDiv(recorded, step) - steps) * step;
 
-    var means = Stream.generate(Row.Mean::new).limit(steps).toList();
-    var whole = new Row.Mean();
-    for (var found : cover(tier, start, recorded)) {
-      means.get((int) ((found.start - start) / step)).add(found.sum);
-      whole.add(found.sum);
+    var rows = new ArrayList<Row>();
+    for (var from = start; from < recorded; from += step) {
+      rows.add(mean(tier, from, Math.min(from + step, recorded)));
     }
-    var rows = means.stream().map(mean -> mean.row(0)).toList();
-    var all = whole.row(0);
-    var last = cover(Tier.FINE, recorded - 2L * Tier.FINE.step, recorded);
-    var latest = last.isEmpty() ? Row.gaps() : last.getLast().sum.average();
+    var all = Row.mean(rows);
+    var latest = mean(Tier.FINE, recorded - Tier.FINE.step, recorded).average();
 
     var history = UsageHistory.newBuilder().setStepSeconds(step).setSteps(steps);
     history.getStartBuilder().setSeconds(start);
@@ -71,25 +62,18 @@ final class Chart {
     return history;
   }
 
-  /// The tier's steps in this time, and finer ones where it has none, as in its unfinished step.
-  private List<Found> cover(Tier tier, long from, long to) throws IOException {
-    var own =
-        store.read(
-            tier,
-            from,
-            tier.stepAt(to),
-            (record, source) -> new Found(record.start, Row.sum(record.rows(source, keys))));
-    if (tier == Tier.FINE) {
-      return own;
+  /// Of the tier's steps, and of finer ones where it has none, as in its unfinished step.
+  private Row mean(Tier tier, long from, long to) {
+    var parts = new ArrayList<Row>();
+    for (var at = Math.max(from, tier.oldestStep(recorded)); at < to; at += tier.step) {
+      var found =
+          at + tier.step <= to
+              && store.read(tier, at, record -> parts.add(Row.sum(record.rows(keys))));
+      if (!found && tier != Tier.FINE) {
+        parts.add(mean(tier.finer(), at, Math.min(at + tier.step, to)));
+      }
     }
-    var all = new ArrayList<>(own);
-    var covered = from;
-    for (var found : own) {
-      all.addAll(cover(tier.finer(), covered, found.start));
-      covered = found.start + tier.step;
-    }
-    all.addAll(cover(tier.finer(), covered, to));
-    return all;
+    return Row.mean(parts);
   }
 
   private static double shown(double value) {

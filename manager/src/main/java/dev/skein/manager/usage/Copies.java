@@ -1,11 +1,11 @@
 package dev.skein.manager.usage;
 
-import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.UsageCopies;
 import dev.skein.proto.v1.UsageInventory;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.function.Consumer;
 
 /// Both sides of the exchange in which a manager gets the records that another has and it lacks.
 record Copies(UsageStore store) {
@@ -17,15 +17,15 @@ record Copies(UsageStore store) {
   UsageInventory inventory(long now) {
     var inventory = UsageInventory.newBuilder().setFormat(StepRecord.FORMAT);
     for (var tier : Tier.ALL) {
-      var ranks = inventory.addTiersBuilder().setStart(tier.windowStart(now));
-      for (var i = 0L; i < tier.windowSteps(); i++) {
-        ranks.addRanks(store.rank(tier, ranks.getStart() + i * tier.step));
+      var ranks = inventory.addTiersBuilder().setStart(tier.oldestStep(now));
+      for (var start = ranks.getStart(); start + tier.step <= now; start += tier.step) {
+        ranks.addRanks(store.rank(tier, start));
       }
     }
     return inventory.build();
   }
 
-  UsageCopies answer(UsageInventory theirs) throws IOException {
+  UsageCopies answer(UsageInventory theirs) {
     var answer = UsageCopies.newBuilder();
     if (theirs.getFormat() != StepRecord.FORMAT || theirs.getTiersCount() != Tier.ALL.size()) {
       return answer.build();
@@ -33,7 +33,7 @@ record Copies(UsageStore store) {
     var lacking = new ArrayList<Step>();
     for (var tier : Tier.ALL.reversed()) {
       var ranks = theirs.getTiers(Tier.ALL.indexOf(tier));
-      for (var i = 0; i < Math.min(ranks.getRanksCount(), tier.windowSteps()); i++) {
+      for (var i = 0; i < ranks.getRanksCount(); i++) {
         var start = ranks.getStart() + (long) i * tier.step;
         if (store.rank(tier, start) > ranks.getRanks(i)) {
           lacking.add(new Step(tier, start));
@@ -42,30 +42,24 @@ record Copies(UsageStore store) {
     }
     // A coarse step comes before its parts, so that a new leader does not compute it from a few.
     lacking.sort(Comparator.comparingLong(step -> -(step.start + step.tier.step)));
+    Consumer<StepRecord> add = record -> answer.addRecords(ByteString.copyFrom(record.bytes()));
     var size = 0;
     for (var step : lacking) {
       if (size >= ANSWER_BYTES) {
         return answer.setMore(true).build();
       }
-      for (var bytes : store.read(step.tier, step.start, step.start + 1, Copies::whole)) {
-        answer.addRecords(UnsafeByteOperations.unsafeWrap(bytes));
-        size += bytes.length;
+      if (store.read(step.tier, step.start, add)) {
+        size += answer.getRecords(answer.getRecordsCount() - 1).size();
       }
     }
     return answer.build();
   }
 
-  private static byte[] whole(StepRecord record, StepRecord.Source source) throws IOException {
-    var bytes = source.read(0, record.length());
-    var _ = StepRecord.checked(bytes);
-    return bytes;
-  }
-
-  /// Stores the records, and returns whether it is worth asking again at once
-  boolean take(UsageCopies answer, long now) {
+  /// Stores the records, and returns whether it is worth asking again at once.
+  boolean take(UsageCopies answer) {
     var stored = false;
     for (var record : answer.getRecordsList()) {
-      stored |= store.put(record.toByteArray(), now);
+      stored |= store.put(record.toByteArray());
     }
     return stored && answer.getMore();
   }

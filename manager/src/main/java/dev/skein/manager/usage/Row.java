@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// What one service, one node or the cluster used during one step. The arrays have a value for each
 /// [Measure], and NaN where nothing was measured.
@@ -19,6 +20,16 @@ record Row(long key, int steps, double[] average, double[] peak) {
   /// The key of the service, node or cluster with this id.
   static long key(String id) {
     return ByteBuffer.wrap(Sha256.of(id.getBytes(StandardCharsets.UTF_8))).getLong();
+  }
+
+  static long[] keys(Stream<String> ids) {
+    return ids.mapToLong(Row::key).sorted().toArray();
+  }
+
+  static Row mean(List<Row> rows) {
+    var mean = new Mean();
+    rows.forEach(mean::add);
+    return mean.row(0);
   }
 
   static double[] gaps() {

@@ -1,194 +1,98 @@
 package dev.skein.manager.usage;
 
+import dev.skein.state.Limits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
-import java.util.function.LongPredicate;
-import java.util.stream.Collectors;
-import java.util.zip.CRC32C;
+import java.util.zip.CRC32;
 
-/// The checked header of one step's rows, which have the same format in files and between managers.
+/// The rows of one step, which have the same format in a file and between managers.
 ///
 /// ```text
-/// header  int FORMAT, int length of the step, long start, int rank,
-///         16 times (char number of rows, int CRC-32C of the rows), int CRC-32C of the header
+/// header  int CRC-32 of the rest, int FORMAT, int length of the step, long start, int rank
 /// row     long key, 8 chars averages; except in the finest tier also char steps, 8 chars peaks
 /// ```
 ///
-/// The rows follow the header in 16 buckets, by the last bits of their keys, so that a reader of
-/// one key reads and checks a sixteenth of them.
-final class StepRecord {
-  /// Also part of the files' names.
+/// @param rank from 1; of two records of a step, all managers keep that of the higher rank
+record StepRecord(Tier tier, long start, int rank, ByteBuffer bytes) {
   static final int FORMAT = 1;
+  private static final int HEADER_BYTES = 24;
+  static final int BYTES_MAX =
+      HEADER_BYTES + (Limits.SERVICES + Limits.NODES + 1) * rowBytes(Tier.HOUR);
 
-  private static final int BUCKETS = 16;
-  private static final int BUCKETS_AT = 20;
-  private static final int BUCKET_BYTES = Character.BYTES + Integer.BYTES;
-  static final int HEADER_BYTES = BUCKETS_AT + BUCKETS * BUCKET_BYTES + Integer.BYTES;
+  /// A value is a float without its sign and these last bits, so it errs by 0.2 % at most.
+  private static final int DROPPED_BITS = 15;
 
-  // A value is a float without its sign, with 6 bits of exponent and 10 of mantissa. It reaches
-  // from 2^-14 to 2^50, with an error below 0.05 %.
-  private static final int SMALLEST = Float.floatToIntBits(0x1p-14f);
-  private static final int DROPPED_BITS = 13;
-  private static final char GAP = 0xffff;
-
-  final Tier tier;
-  final long start;
-
-  /// Of two records of a step, all managers keep that of the higher rank. From 1.
-  final int rank;
-
-  private final ByteBuffer header;
-
-  /// Gives a part of a record's bytes.
-  @FunctionalInterface
-  interface Source {
-    byte[] read(int offset, int length) throws IOException;
-  }
-
-  /// The rows that a reader wants.
+  /// Takes the first `length` bytes, without a copy.
   ///
-  /// @param buckets has a bit for each bucket with such rows
-  record Keys(int buckets, LongPredicate has) {
-    static final Keys ALL = new Keys(-1, _ -> true);
-
-    static Keys of(Set<Long> keys) {
-      var bits = keys.stream().mapToInt(key -> 1 << bucket(key));
-      return new Keys(bits.reduce(0, (some, more) -> some | more), keys::contains);
+  /// @throws IOException if they are damaged or of another format
+  static StepRecord parse(byte[] array, int length) throws IOException {
+    var bytes = ByteBuffer.wrap(array, 0, length);
+    if (length < HEADER_BYTES || bytes.getInt() != crc(array, length)) {
+      throw new IOException("the checksum is wrong");
     }
-  }
-
-  /// @throws IOException if the header is damaged or of another format
-  StepRecord(Source source) throws IOException {
-    header = ByteBuffer.wrap(source.read(0, HEADER_BYTES));
-    var checked = HEADER_BYTES - Integer.BYTES;
-    if (header.getInt() != FORMAT || header.getInt(checked) != crc(header.array(), 0, checked)) {
-      throw new IOException("a record's header is damaged");
+    var format = bytes.getInt();
+    var step = bytes.getInt();
+    for (var tier : Tier.ALL) {
+      if (format == FORMAT && tier.step == step && (length - HEADER_BYTES) % rowBytes(tier) == 0) {
+        return new StepRecord(tier, bytes.getLong(), bytes.getInt(), bytes.rewind());
+      }
     }
-    var step = header.getInt();
-    tier =
-        Tier.ALL.stream()
-            .filter(each -> each.step == step)
-            .findFirst()
-            .orElseThrow(() -> new IOException("a record has steps of " + step + " s"));
-    start = header.getLong();
-    rank = header.getInt();
-  }
-
-  /// Checks all of a record.
-  static StepRecord checked(byte[] bytes) throws IOException {
-    // What is missing reads as zeros, which the checksums refuse.
-    Source source = (offset, length) -> Arrays.copyOfRange(bytes, offset, offset + length);
-    var record = new StepRecord(source);
-    if (record.length() != bytes.length) {
-      throw new IOException("a record is cut off");
-    }
-    var _ = record.rows(source, new Keys(-1, _ -> false));
-    return record;
+    throw new IOException("the format is unknown");
   }
 
   static byte[] encode(Tier tier, long start, int rank, List<Row> rows) {
-    var buckets = rows.stream().collect(Collectors.groupingBy(row -> bucket(row.key())));
-    var bytes = new byte[HEADER_BYTES + rows.size() * rowBytes(tier)];
-    var header =
-        ByteBuffer.wrap(bytes).putInt(FORMAT).putInt(tier.step).putLong(start).putInt(rank);
-    var body = ByteBuffer.wrap(bytes).position(HEADER_BYTES);
-    for (var bucket = 0; bucket < BUCKETS; bucket++) {
-      var from = body.position();
-      var members = buckets.getOrDefault(bucket, List.of());
-      for (var row : members) {
-        put(body.putLong(row.key()), row.average());
-        if (tier != Tier.FINE) {
-          put(body.putChar((char) row.steps()), row.peak());
-        }
+    var bytes = ByteBuffer.allocate(HEADER_BYTES + rows.size() * rowBytes(tier));
+    bytes.putInt(0).putInt(FORMAT).putInt(tier.step).putLong(start).putInt(rank);
+    for (var row : rows) {
+      put(bytes.putLong(row.key()), row.average());
+      if (tier != Tier.FINE) {
+        put(bytes.putChar((char) row.steps()), row.peak());
       }
-      header.putChar((char) members.size()).putInt(crc(bytes, from, body.position() - from));
     }
-    header.putInt(crc(bytes, 0, header.position()));
-    return bytes;
+    return bytes.putInt(0, crc(bytes.array(), bytes.limit())).array();
   }
 
-  /// With the header.
-  int length() {
-    var length = HEADER_BYTES;
-    for (var bucket = 0; bucket < BUCKETS; bucket++) {
-      length += bytesOf(bucket);
-    }
-    return length;
-  }
-
-  /// @throws IOException if a bucket that it needs is damaged
-  List<Row> rows(Source source, Keys keys) throws IOException {
+  /// The rows with these keys, which must be sorted.
+  List<Row> rows(long[] keys) {
     var rows = new ArrayList<Row>();
-    var offset = HEADER_BYTES;
-    for (var bucket = 0; bucket < BUCKETS; bucket++) {
-      var length = bytesOf(bucket);
-      if ((keys.buckets & (1 << bucket)) != 0 && length > 0) {
-        var bytes = source.read(offset, length);
-        var expected = header.getInt(BUCKETS_AT + bucket * BUCKET_BYTES + Character.BYTES);
-        if (crc(bytes, 0, length) != expected) {
-          throw new IOException("a record's rows are damaged");
-        }
-        var body = ByteBuffer.wrap(bytes);
-        for (var at = 0; at < length; at += rowBytes(tier)) {
-          if (keys.has.test(body.getLong(at))) {
-            rows.add(row(body.position(at)));
-          }
-        }
+    var size = rowBytes(tier);
+    for (var at = HEADER_BYTES; at < bytes.limit(); at += size) {
+      if (Arrays.binarySearch(keys, bytes.getLong(at)) >= 0) {
+        var row = bytes.slice(at, size);
+        var key = row.getLong();
+        var average = values(row);
+        rows.add(
+            tier == Tier.FINE
+                ? new Row(key, 1, average, average)
+                : new Row(key, row.getChar(), average, values(row)));
       }
-      offset += length;
     }
     return rows;
-  }
-
-  private Row row(ByteBuffer body) {
-    var key = body.getLong();
-    var average = values(body);
-    return tier == Tier.FINE
-        ? new Row(key, 1, average, average)
-        : new Row(key, body.getChar(), average, values(body));
-  }
-
-  private int bytesOf(int bucket) {
-    return header.getChar(BUCKETS_AT + bucket * BUCKET_BYTES) * rowBytes(tier);
   }
 
   private static int rowBytes(Tier tier) {
     return Long.BYTES + Character.BYTES * (tier == Tier.FINE ? Row.MEASURES : 2 * Row.MEASURES + 1);
   }
 
-  private static int bucket(long key) {
-    return Math.floorMod(key, BUCKETS);
-  }
-
-  private static void put(ByteBuffer body, double[] values) {
+  private static void put(ByteBuffer row, double[] values) {
     for (var value : values) {
-      var rounded = (long) Float.floatToIntBits((float) value) + (1 << (DROPPED_BITS - 1));
-      var code = Math.clamp((rounded - SMALLEST) >> DROPPED_BITS, 0, GAP - 1);
-      body.putChar(Double.isNaN(value) ? GAP : (char) code);
+      var rounded = Float.floatToIntBits((float) value) + (1 << (DROPPED_BITS - 1));
+      row.putChar((char) (rounded >> DROPPED_BITS));
     }
   }
 
-  private static double[] values(ByteBuffer body) {
+  private static double[] values(ByteBuffer row) {
     var values = new double[Row.MEASURES];
-    for (var i = 0; i < values.length; i++) {
-      var code = body.getChar();
-      values[i] =
-          switch (code) {
-            case 0 -> 0;
-            case GAP -> Double.NaN;
-            default -> Float.intBitsToFloat(SMALLEST + (code << DROPPED_BITS));
-          };
-    }
+    Arrays.setAll(values, _ -> Float.intBitsToFloat(row.getChar() << DROPPED_BITS));
     return values;
   }
 
-  private static int crc(byte[] bytes, int offset, int length) {
-    var crc = new CRC32C();
-    crc.update(bytes, offset, length);
+  private static int crc(byte[] array, int length) {
+    var crc = new CRC32();
+    crc.update(array, Integer.BYTES, length - Integer.BYTES);
     return (int) crc.getValue();
   }
 }

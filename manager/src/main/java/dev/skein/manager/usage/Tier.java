@@ -3,24 +3,22 @@ package dev.skein.manager.usage;
 import java.time.Duration;
 import java.util.List;
 
-/// A length of steps, and how long they are kept. All times are in seconds, and steps and files
-/// begin at multiples of their length since 1970.
+/// A length of steps, and how long they are kept. All times are in seconds, and steps begin at
+/// multiples of their length since 1970.
 enum Tier {
-  FINE(10, Duration.ofMinutes(10), Duration.ofHours(6)),
-  MINUTE(60, Duration.ofHours(1), Duration.ofDays(1)),
-  TEN_MINUTES(600, Duration.ofHours(6), Duration.ofDays(7)),
-  HOUR(3600, Duration.ofDays(1), Duration.ofDays(35));
+  FINE(10, Duration.ofHours(6)),
+  MINUTE(60, Duration.ofDays(1)),
+  TEN_MINUTES(600, Duration.ofDays(7)),
+  HOUR(3600, Duration.ofDays(35));
 
   /// From the finest.
   static final List<Tier> ALL = List.of(values());
 
   final int step;
-  final long file;
   final long kept;
 
-  Tier(int step, Duration file, Duration kept) {
+  Tier(int step, Duration kept) {
     this.step = step;
-    this.file = file.toSeconds();
     this.kept = kept.toSeconds();
   }
 
@@ -33,25 +31,13 @@ enum Tier {
     return time - Math.floorMod(time, step);
   }
 
-  long fileAt(long time) {
-    return time - Math.floorMod(time, file);
+  long oldestStep(long now) {
+    return stepAt(now - kept);
   }
 
-  /// The start of the window of time in which nothing is evicted.
-  long windowStart(long now) {
-    return fileAt(now - kept);
-  }
-
-  /// The window reaches a whole file into the future, for a leader whose clock is ahead.
-  long windowLength() {
-    return kept + 2 * file;
-  }
-
-  int windowSteps() {
-    return (int) (windowLength() / step);
-  }
-
-  boolean isInWindow(long time, long now) {
-    return time >= windowStart(now) && time < windowStart(now) + windowLength();
+  /// The step's place in the ring. There is one to spare, so that a late copy of the oldest step
+  /// does not replace the newest.
+  long slot(long start) {
+    return Math.floorMod(start / step, kept / step + 1);
   }
 }

@@ -9,7 +9,6 @@ import dev.skein.proto.v1.UsageRecordsGrpc;
 import dev.skein.state.ClusterStore;
 import io.grpc.BindableService;
 import io.grpc.StatusException;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -55,11 +54,7 @@ public final class UsageKeeper implements AutoCloseable {
       protected void run() {
         var recorder = new Recorder(store);
         while (pause(untilNext(SAMPLE_MILLIS, RECORD_DELAY_MILLIS))) {
-          try {
-            recorder.sample(now(), cluster.state(), stats.fresh());
-          } catch (IOException e) {
-            LOG.warn("cannot read the history of usage: {}", e.toString());
-          }
+          recorder.sample(now(), cluster.state(), stats.fresh());
         }
       }
     };
@@ -107,14 +102,13 @@ public final class UsageKeeper implements AutoCloseable {
     private void copyFrom(String address) {
       var copies = new Copies(store);
       try {
-        for (var again = true; again && store.makeRoom(); ) {
-          var now = now();
-          var inventory = copies.inventory(now);
+        for (var again = true; again && store.hasRoom(); ) {
+          var inventory = copies.inventory(now());
           var answer =
               UsageRecordsGrpc.newBlockingV2Stub(channels.now(address))
                   .withDeadlineAfter(COPY_SECONDS, TimeUnit.SECONDS)
                   .copy(inventory);
-          again = copies.take(answer, now) && pause(COPY_PAUSE);
+          again = copies.take(answer) && pause(COPY_PAUSE);
         }
       } catch (StatusException | IllegalStateException e) {
         // That manager is away or of an older release, or this one is closing.

@@ -14,17 +14,16 @@ import dev.skein.proto.v1.UsageQuery;
 import dev.skein.proto.v1.UsageRecordsGrpc;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Kinds;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
-import java.io.IOException;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /// Answers users and other managers from this manager's records. Thread-safe.
-public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
+final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   private static final int WAIT_SECONDS = 5;
 
   /// A node's requests and errors are those of all stacks.
@@ -38,12 +37,7 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   /// One call reads at a time, so that calls can't take all processors or pile up at a stuck disk.
   private final Semaphore turn = new Semaphore(1, true);
 
-  @FunctionalInterface
-  private interface Reading<T> {
-    T read() throws IOException;
-  }
-
-  public UsageService(ClusterStore cluster, UsageStore store, InstantSource clock) {
+  UsageService(ClusterStore cluster, UsageStore store, InstantSource clock) {
     this.cluster = cluster;
     this.store = store;
     this.clock = clock;
@@ -59,10 +53,10 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
     if (range < 1 || range > Tier.HOUR.kept) {
       throw Rejection.invalid("the range must be from 1 to %d seconds", Tier.HOUR.kept);
     }
-    var chart = new Chart(store, ids(query, sight));
+    var chart = new Chart(store, ids(query, sight), clock.instant().getEpochSecond());
     var measures =
         query.hasService() || query.hasStack() || sight.seesAll() ? Measure.ALL : OF_MACHINES;
-    var history = inTurn(() -> chart.read(clock.instant().getEpochSecond(), range, measures));
+    var history = inTurn(() -> chart.read(range, measures));
     var trouble = store.trouble();
     if (!trouble.isEmpty()) {
       history.setWarning(
@@ -96,17 +90,12 @@ public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
     Answer.to(observer, () -> inTurn(() -> new Copies(store).answer(inventory)));
   }
 
-  private <T> T inTurn(Reading<T> reading) throws StatusException, InterruptedException {
+  private <T> T inTurn(Supplier<T> reading) throws Rejection, InterruptedException {
     if (!turn.tryAcquire(WAIT_SECONDS, TimeUnit.SECONDS)) {
       throw Rejection.exhausted("the history of usage is busy, or its disk is slow: try again");
     }
     try {
-      return reading.read();
-    } catch (IOException e) {
-      throw Status.INTERNAL
-          .withDescription("cannot read the history of usage: " + e.getMessage())
-          .withCause(e)
-          .asException();
+      return reading.get();
     } finally {
       turn.release();
     }

@@ -1,178 +1,136 @@
 package dev.skein.manager.usage;
 
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.EnumMap;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
-import java.util.NavigableMap;
-import java.util.Objects;
-import java.util.TreeMap;
-import java.util.function.Supplier;
-import java.util.regex.Pattern;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One manager's records, in a directory with a bounded number of files for each [Tier]. Only their
-/// places are in memory. Thread-safe; all methods may wait for the disk.
-public final class UsageStore implements AutoCloseable {
+/// One manager's records: for each [Tier] a ring of files, each with one step. They are written
+/// without fsync, and every read checks them. A damaged record counts as missing, so it is copied
+/// or computed again. Thread-safe; all methods may wait for the disk.
+final class UsageStore implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(UsageStore.class);
 
   /// The free space that is left to Raft, or a tenth of a smaller disk.
   private static final long RESERVE_BYTES = 256L << 20;
 
-  enum Room {
-    ENOUGH,
-    /// Less than the reserve: nothing is written.
-    SCARCE,
-    /// Less than a quarter of the reserve: files are deleted.
-    NONE;
+  private static final Held NOTHING = new Held(0, 0);
 
-    static Room of(long freeBytes, long totalBytes) {
-      var reserve = Math.min(RESERVE_BYTES, totalBytes / 10);
-      if (freeBytes < reserve / 4) {
-        return NONE;
-      }
-      return freeBytes < reserve ? SCARCE : ENOUGH;
-    }
-  }
+  private record Slot(Tier tier, long number) {}
+
+  private record Held(long start, int rank) {}
 
   private final Path directory;
-  private final Supplier<Room> room;
-  private final Map<Tier, NavigableMap<Long, UsageFile>> tiers = new EnumMap<>(Tier.class);
+  private final BooleanSupplier hasRoom;
+
+  /// What the files hold that have been read or written.
+  private final Map<Slot, Held> index = new HashMap<>();
+
+  /// Reused, because a chart reads hundreds of files for a few rows of each.
+  private byte[] buffer = new byte[0];
+
   private volatile String trouble = "";
   private boolean closed;
 
-  /// Reads and creates nothing before its first use.
-  ///
   /// @param directory its parent must exist
-  public UsageStore(Path directory) {
+  UsageStore(Path directory) {
     var disk = directory.resolveSibling(".").toFile();
-    this(directory, () -> Room.of(disk.getUsableSpace(), disk.getTotalSpace()));
+    this(
+        directory,
+        () -> disk.getUsableSpace() >= Math.min(RESERVE_BYTES, disk.getTotalSpace() / 10));
   }
 
-  UsageStore(Path directory, Supplier<Room> room) {
+  UsageStore(Path directory, BooleanSupplier hasRoom) {
     this.directory = directory;
-    this.room = room;
-  }
-
-  private NavigableMap<Long, UsageFile> files(Tier tier) {
-    return tiers.computeIfAbsent(tier, this::load);
-  }
-
-  private NavigableMap<Long, UsageFile> load(Tier tier) {
-    var files = new TreeMap<Long, UsageFile>();
-    var pattern = Pattern.compile(prefix(tier) + "(0|[1-9][0-9]{0,15})");
-    for (var name : Objects.requireNonNullElse(directory.toFile().list(), new String[0])) {
-      var match = pattern.matcher(name);
-      if (match.matches()) {
-        var start = Long.parseLong(match.group(1));
-        files.put(start, open(tier, start));
-      } else if (name.equals(UsageFile.TEMPORARY)) {
-        var _ = directory.resolve(name).toFile().delete();
-      }
-    }
-    return files;
-  }
-
-  private UsageFile open(Tier tier, long start) {
-    return new UsageFile(directory.resolve(prefix(tier) + start), tier, start);
-  }
-
-  private static String prefix(Tier tier) {
-    return "v" + StepRecord.FORMAT + "-" + tier.step + "s-";
+    this.hasRoom = hasRoom;
   }
 
   /// The rank of the step's record, or 0 if there is none.
   synchronized int rank(Tier tier, long start) {
-    var file = files(tier).get(tier.fileAt(start));
-    return file == null ? 0 : file.rank(start);
-  }
-
-  /// Reads the undamaged records that begin from `from` and before `to`, in the order of time.
-  synchronized <T> List<T> read(Tier tier, long from, long to, UsageFile.Reader<T> reader)
-      throws IOException {
-    var found = new ArrayList<T>();
-    if (from < to) {
-      for (var file : files(tier).subMap(tier.fileAt(from), to).values()) {
-        found.addAll(file.read(from, to, reader));
-      }
+    var slot = new Slot(tier, tier.slot(start));
+    if (!index.containsKey(slot)) {
+      load(slot);
     }
-    return found;
+    var held = index.getOrDefault(slot, NOTHING);
+    return held.start == start ? held.rank : 0;
   }
 
-  /// Stores a record, unless its step is outside the window or has a record of the same or a
-  /// higher rank. If it fails, [#trouble] says why.
-  ///
-  /// @return whether it was stored
-  synchronized boolean put(byte[] bytes, long now) {
-    if (!makeRoom()) {
+  /// Lends the step's record to `reader`, and returns whether there is an undamaged one.
+  synchronized boolean read(Tier tier, long start, Consumer<StepRecord> reader) {
+    var record = rank(tier, start) == 0 ? null : load(new Slot(tier, tier.slot(start)));
+    if (record == null || record.start() != start) {
       return false;
     }
+    reader.accept(record);
+    return true;
+  }
+
+  private @Nullable StepRecord load(Slot slot) {
+    index.put(slot, NOTHING);
+    var file = path(slot).toFile();
+    var length = (int) Math.min(file.length(), StepRecord.BYTES_MAX + 1);
+    if (length == 0) {
+      return null;
+    }
+    buffer = buffer.length < length ? new byte[length] : buffer;
+    try (var in = new FileInputStream(file)) {
+      var record = StepRecord.parse(buffer, in.readNBytes(buffer, 0, length));
+      if (record.tier() != slot.tier) {
+        throw new IOException("it has steps of another length");
+      }
+      index.put(slot, new Held(record.start(), record.rank()));
+      return record;
+    } catch (IOException e) {
+      LOG.warn("ignoring {} of the history of usage: {}", file, e.getMessage());
+      return null;
+    }
+  }
+
+  /// Stores a record, unless its step has one of the same or a higher rank, and returns whether it
+  /// did. If it fails, [#trouble] says why.
+  synchronized boolean put(byte[] bytes) {
     try {
-      var record = StepRecord.checked(bytes);
-      var tier = record.tier;
-      if (!tier.isInWindow(record.start, now) || record.rank <= rank(tier, record.start)) {
+      var record = StepRecord.parse(bytes, bytes.length);
+      if (closed || record.rank() <= rank(record.tier(), record.start())) {
         return false;
+      }
+      if (!hasRoom()) {
+        throw new IOException("the disk of " + directory + " is nearly full");
       }
       if (!Files.isDirectory(directory)) {
         Files.createDirectory(directory);
       }
-      var file = files(tier).computeIfAbsent(tier.fileAt(record.start), at -> open(tier, at));
-      evict(tier, now);
-      file.append(record, bytes);
-      note("");
+      var slot = new Slot(record.tier(), record.tier().slot(record.start()));
+      index.put(slot, NOTHING);
+      Files.deleteIfExists(path(slot));
+      Files.write(path(slot), bytes);
+      index.put(slot, new Held(record.start(), record.rank()));
+      trouble = "";
       return true;
     } catch (IOException e) {
-      note(e.toString());
+      var cause = e instanceof FileSystemException ? e.toString() : "" + e.getMessage();
+      if (trouble.isEmpty()) {
+        LOG.warn("the history of usage is not stored: {}", cause);
+      }
+      trouble = cause;
       return false;
     }
   }
 
-  /// Files are evicted by their number and not by their age, so a wrong clock costs only as much
-  /// history as is recorded meanwhile.
-  private void evict(Tier tier, long now) throws IOException {
-    var files = files(tier);
-    while (files.size() > tier.windowLength() / tier.file) {
-      var farthest =
-          files.keySet().stream()
-              .max(
-                  Comparator.comparing((Long start) -> !tier.isInWindow(start, now))
-                      .thenComparingLong(start -> Math.abs(start - now)))
-              .orElseThrow();
-      Objects.requireNonNull(files.get(farthest)).delete();
-      files.remove(farthest);
-    }
+  private Path path(Slot slot) {
+    return directory.resolve(slot.tier.step + "s-" + slot.number);
   }
 
-  /// Gives way to Raft on a disk that is nearly full. The hours stay: nothing else has five weeks.
-  ///
-  /// @return whether records may be written
-  synchronized boolean makeRoom() {
-    if (closed || room.get() == Room.ENOUGH) {
-      return !closed;
-    }
-    try {
-      for (var tier : List.of(Tier.FINE, Tier.MINUTE, Tier.TEN_MINUTES)) {
-        while (!files(tier).isEmpty() && room.get() == Room.NONE) {
-          files(tier).pollFirstEntry().getValue().delete();
-        }
-      }
-      note("the disk of " + directory + " is nearly full");
-    } catch (IOException e) {
-      note(e.toString());
-    }
-    return false;
-  }
-
-  private void note(String cause) {
-    if (!cause.isEmpty() && trouble.isEmpty()) {
-      LOG.warn("the history of usage is not stored: {}", cause);
-    }
-    trouble = cause;
+  boolean hasRoom() {
+    return hasRoom.getAsBoolean();
   }
 
   /// Why the last record was not stored; empty if it was.

@@ -164,6 +164,7 @@ public final class StatsView {
               .setHttpConnectionsPerSecond(
                   sum.getHttpConnectionsPerSecond() + traffic.getHttpConnectionsPerSecond())
               .setRequestsPerSecond(sum.getRequestsPerSecond() + traffic.getRequestsPerSecond())
+              .setErrorsPerSecond(sum.getErrorsPerSecond() + traffic.getErrorsPerSecond())
               .setReceivedBytesPerSecond(
                   sum.getReceivedBytesPerSecond() + traffic.getReceivedBytesPerSecond())
               .setSentBytesPerSecond(sum.getSentBytesPerSecond() + traffic.getSentBytesPerSecond());

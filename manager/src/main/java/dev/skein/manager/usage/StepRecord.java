@@ -3,12 +3,14 @@ package dev.skein.manager.usage;
 import dev.skein.state.Limits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.zip.CRC32;
+import org.jspecify.annotations.Nullable;
 
-/// The rows of one step, which have the same format in a file and between managers.
+/// The rows of one step, sorted by their keys, as a file holds them and as managers exchange them.
 ///
 /// ```text
 /// header  int CRC-32 of the rest, int FORMAT, int length of the step, long start, int rank
@@ -46,7 +48,7 @@ record StepRecord(Tier tier, long start, int rank, ByteBuffer bytes) {
   static byte[] encode(Tier tier, long start, int rank, List<Row> rows) {
     var bytes = ByteBuffer.allocate(HEADER_BYTES + rows.size() * rowBytes(tier));
     bytes.putInt(0).putInt(FORMAT).putInt(tier.step).putLong(start).putInt(rank);
-    for (var row : rows) {
+    for (var row : rows.stream().sorted(Comparator.comparingLong(Row::key)).toList()) {
       put(bytes.putLong(row.key()), row.average());
       if (tier != Tier.FINE) {
         put(bytes.putChar((char) row.steps()), row.peak());
@@ -55,22 +57,29 @@ record StepRecord(Tier tier, long start, int rank, ByteBuffer bytes) {
     return bytes.putInt(0, crc(bytes.array(), bytes.limit())).array();
   }
 
-  /// The rows with these keys, which must be sorted.
+  /// The rows that it has of these keys.
   List<Row> rows(long[] keys) {
-    var rows = new ArrayList<Row>();
+    return Arrays.stream(keys).mapToObj(this::row).filter(Objects::nonNull).toList();
+  }
+
+  private @Nullable Row row(long key) {
     var size = rowBytes(tier);
-    for (var at = HEADER_BYTES; at < bytes.limit(); at += size) {
-      if (Arrays.binarySearch(keys, bytes.getLong(at)) >= 0) {
-        var row = bytes.slice(at, size);
-        var key = row.getLong();
+    for (int low = 0, high = (bytes.limit() - HEADER_BYTES) / size; low < high; ) {
+      var middle = (low + high) / 2;
+      var found = bytes.getLong(HEADER_BYTES + middle * size);
+      if (found < key) {
+        low = middle + 1;
+      } else if (found > key) {
+        high = middle;
+      } else {
+        var row = bytes.slice(HEADER_BYTES + middle * size + Long.BYTES, size - Long.BYTES);
         var average = values(row);
-        rows.add(
-            tier == Tier.FINE
-                ? new Row(key, 1, average, average)
-                : new Row(key, row.getChar(), average, values(row)));
+        return tier == Tier.FINE
+            ? new Row(key, 1, average, average)
+            : new Row(key, row.getChar(), average, values(row));
       }
     }
-    return rows;
+    return null;
   }
 
   private static int rowBytes(Tier tier) {

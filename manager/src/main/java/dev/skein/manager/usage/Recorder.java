@@ -2,7 +2,6 @@ package dev.skein.manager.usage;
 
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
@@ -38,7 +37,7 @@ final class Recorder {
   /// @param now seconds since 1970, which may jump
   /// @param reports the nodes' fresh reports, by node id
   void sample(long now, ClusterState state, Map<String, NodeStats> reports) {
-    if (patience > 0 && !isComplete(state, reports)) {
+    if (patience > 0 && Sample.silentNodes(state, reports).findAny().isPresent()) {
       patience--;
       return;
     }
@@ -51,12 +50,6 @@ final class Recorder {
     step = Tier.FINE.stepAt(now);
     Sample.of(state, reports)
         .forEach((id, values) -> add(means, new Row(Row.key(id), 1, values, values)));
-  }
-
-  private static boolean isComplete(ClusterState state, Map<String, NodeStats> reports) {
-    return state.nodes().values().stream()
-        .filter(node -> node.getStatus().getState() != NodeState.NODE_STATE_DOWN)
-        .allMatch(node -> reports.containsKey(node.getId()));
   }
 
   /// Records leave out what has been removed, so that none has more rows than the state has

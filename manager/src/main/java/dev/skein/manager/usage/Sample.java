@@ -2,16 +2,20 @@ package dev.skein.manager.usage;
 
 import dev.skein.model.Measure;
 import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /// What all services and nodes use at one moment, as a value for each [Measure]. A sum has the
 /// nodes that report. What one of them does not measure is NaN, and so is the sum. Pure.
@@ -61,12 +65,26 @@ final class Sample {
     for (var service : state.services().values()) {
       var used = ofTasks.get(service.getId());
       if (used == null) {
-        used = runs(state, service) ? Row.gaps() : zeros.clone();
+        var runs = state.tasksOfService(service.getId()).stream().anyMatch(Sample::runs);
+        used = runs ? Row.gaps() : zeros.clone();
       }
       values.put(
           service.getId(), withMesh(service, used, ofMeshes.getOrDefault(service.getId(), zeros)));
     }
+    // The sum of the other replicas would look like a fall in use.
+    silentNodes(state, reports)
+        .flatMap(id -> state.tasksOfNode(id).stream())
+        .filter(Sample::runs)
+        .forEach(task -> values.remove(task.getServiceId()));
     return values;
+  }
+
+  /// The ids of the nodes that are not down and have no report.
+  static Stream<String> silentNodes(ClusterState state, Map<String, NodeStats> reports) {
+    return state.nodes().values().stream()
+        .filter(node -> node.getStatus().getState() != NodeState.NODE_STATE_DOWN)
+        .map(Node::getId)
+        .filter(id -> !reports.containsKey(id));
   }
 
   private static double[] withMesh(Service service, double[] used, double[] mesh) {
@@ -87,9 +105,8 @@ final class Sample {
     return used;
   }
 
-  private static boolean runs(ClusterState state, Service service) {
-    return state.tasksOfService(service.getId()).stream()
-        .anyMatch(task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING);
+  private static boolean runs(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
   }
 
   private static double[] node(NodeUsage used) {

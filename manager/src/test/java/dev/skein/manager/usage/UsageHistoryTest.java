@@ -260,9 +260,11 @@ class UsageHistoryTest {
     var older = NodeStats.newBuilder();
     older.getNodeBuilder().setMemoryBytes(5);
     var reports = new HashMap<>(Map.of("b", older.build()));
-    assertThat(shown(reports, "web")).isEqualTo("- - - - - - - -");
+
     assertThat(shown(reports, "idle")).isEqualTo("0 0 0 0 0 0 - -");
-    assertThat(Sample.of(world.state(), reports)).doesNotContainKey("a");
+    assertThat(Sample.of(world.state(), reports)).doesNotContainKeys("a", "web", "routed");
+    reports.put("a", NodeStats.getDefaultInstance());
+    assertThat(shown(reports, "web")).isEqualTo("- - - - - - - -");
 
     var newer = reports(100).values().iterator().next().toBuilder();
     newer.getTasksBuilder(0).setReceivedBytesPerSecond(3).setSentBytesPerSecond(4);

@@ -11,7 +11,6 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.NodeRow;
@@ -19,7 +18,6 @@ import dev.skein.proto.v1.Overview;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Rollout;
 import dev.skein.proto.v1.Route;
-import dev.skein.proto.v1.UpgradeState;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -67,7 +65,7 @@ final class Overviews {
   }
 
   private Overview.Builder answer() throws Rejection {
-    cluster(survey.sight.redacted(Lookup.cluster(survey.state)));
+    overview.setClusterName(Lookup.cluster(survey.state).getSpec().getName());
     nodes();
     stacks();
     services();
@@ -81,22 +79,6 @@ final class Overviews {
 
   private void found(String kind, String name, Condition condition, String text) {
     problems.add(new Found(false, kind, name, condition, () -> text));
-  }
-
-  private void cluster(Cluster cluster) {
-    overview.setClusterName(cluster.getSpec().getName());
-    var error = cluster.getBackupStatus().getError();
-    if (cluster.getSpec().hasBackup() && !error.isEmpty()) {
-      found(
-          "cluster",
-          "backup",
-          CONDITION_DEGRADED,
-          "The last scheduled backup failed: " + error + ".");
-    }
-    if (cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED) {
-      var text = "The upgrade is not complete: " + cluster.getUpgrade().getMessage() + ".";
-      found("cluster", "upgrade", CONDITION_DEGRADED, text);
-    }
   }
 
   private void nodes() {

@@ -168,7 +168,7 @@ record StackSummaries(Survey survey) {
   RevisionView revision(ViewQuery query) throws Rejection {
     var stack = recorded(query.getRef());
     if (stack == null) {
-      throw Rejection.notFound("stack %s not found", query.getRef());
+      throw Rejection.notFound("stack %s not found, or without revisions", query.getRef());
     }
     var view = Differences.ofRevision(survey.state, stack, query.getRevision()).toBuilder();
     for (var change : view.getChangesBuilderList()) {

@@ -30,6 +30,10 @@ final class Facts {
       Pattern.compile(
           "(?s)(?:(?:TaskTemplate|ContainerSpec|EndpointSpec)\\.)*(\\w+)(?:\\[(.*)])?\\.?(.*)");
 
+  /// Fields whose names the service's own fields have too.
+  private static final Pattern NAMESAKE =
+      Pattern.compile("^(?:TaskTemplate\\.)?(Container|Endpoint)Spec\\.(Labels|Mode)");
+
   /// What a service's row shows, and what only Skein needs.
   private static final Pattern LEFT_OUT =
       Pattern.compile("^Name$|^Mode\\.|\\.Placement\\.Platforms|(ForceUpdate|SecretID|ConfigID)$");
@@ -52,7 +56,7 @@ final class Facts {
     var settings = new TreeMap<String, Map<String, List<String>>>();
     for (var field :
         Differences.between(state, ServiceSpec.getDefaultInstance(), service.getSpec())) {
-      var path = PATH.matcher(field.getPath());
+      var path = PATH.matcher(NAMESAKE.matcher(field.getPath()).replaceFirst("$1$2"));
       if (!path.matches() || !field.hasAfter() || LEFT_OUT.matcher(field.getPath()).find()) {
         continue;
       }

@@ -1,6 +1,5 @@
 package dev.skein.manager.view;
 
-import static dev.skein.proto.v1.Condition.CONDITION_CHANGING;
 import static dev.skein.proto.v1.Condition.CONDITION_DEGRADED;
 import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
@@ -37,20 +36,20 @@ final class Timeline {
 
   private static final List<Rule> OF_NODES =
       List.of(
-          new Rule("leader.new", "true", CONDITION_CHANGING, "became the leader"),
+          new Rule("leader.new", "true", CONDITION_IDLE, "became the leader"),
           new Rule("state.new", "down", CONDITION_FAILING, "went down"),
           new Rule("state.old", "down", CONDITION_HEALTHY, "came back"),
-          new Rule("availability.new", "drain", CONDITION_CHANGING, "began to drain"),
+          new Rule("availability.new", "drain", CONDITION_IDLE, "began to drain"),
           new Rule("availability.new", "pause", CONDITION_IDLE, "was paused"),
           new Rule("availability.new", "active", CONDITION_HEALTHY, "was activated"),
-          new Rule("role.new", "manager", CONDITION_CHANGING, "was promoted to a manager"),
-          new Rule("role.new", "worker", CONDITION_CHANGING, "was demoted to a worker"));
+          new Rule("role.new", "manager", CONDITION_IDLE, "was promoted to a manager"),
+          new Rule("role.new", "worker", CONDITION_IDLE, "was demoted to a worker"));
 
   private static final String UPDATE = "updatestate.new";
   private static final List<Rule> OF_SERVICES =
       List.of(
-          new Rule(UPDATE, "updating", CONDITION_CHANGING, "began to update"),
-          new Rule(UPDATE, "canary", CONDITION_CHANGING, "reached its canaries"),
+          new Rule(UPDATE, "updating", CONDITION_IDLE, "began to update"),
+          new Rule(UPDATE, "canary", CONDITION_IDLE, "reached its canaries"),
           new Rule(UPDATE, "paused", CONDITION_DEGRADED, "paused its update"),
           new Rule(UPDATE, "completed", CONDITION_HEALTHY, "was updated"),
           new Rule(UPDATE, "rollback_started", CONDITION_DEGRADED, "began to roll back"),
@@ -169,7 +168,7 @@ final class Timeline {
       return isNew ? new Said(CONDITION_HEALTHY, "joined the cluster") : byRule(event, OF_NODES);
     }
     if (isNew) {
-      return new Said(CONDITION_CHANGING, "was created");
+      return new Said(CONDITION_IDLE, "was created");
     }
     var update = byRule(event, OF_SERVICES);
     if (update != null) {
@@ -177,12 +176,12 @@ final class Timeline {
     }
     if (event.containsAttributes("image.new")) {
       return new Said(
-          CONDITION_CHANGING, "got the image " + Words.withoutDigest(get(event, "image.new")));
+          CONDITION_IDLE, "got the image " + Words.withoutDigest(get(event, "image.new")));
     }
     if (event.containsAttributes("replicas.new")) {
       var how = event.containsAttributes("autoscale") ? "autoscaled" : "scaled";
       return new Said(
-          CONDITION_CHANGING,
+          CONDITION_IDLE,
           "was "
               + how
               + " from "
@@ -202,7 +201,7 @@ final class Timeline {
           event.containsAttributes("err")
               ? new Said(
                   CONDITION_FAILING, "failed to deploy, and began to roll back" + because(event))
-              : new Said(CONDITION_CHANGING, "began to deploy " + revision);
+              : new Said(CONDITION_IDLE, "began to deploy " + revision);
     };
   }
 

@@ -190,6 +190,7 @@ final class ListsTest {
   void factsAreTheSettingsThatDifferFromTheirDefaults() {
     var spec = replicated("web", 2).putLabels("a.b[c]", "d");
     var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder().addEnv("DB_PASSWORD=x");
+    container.putLabels("a.b[c]", "e");
     container.addMountsBuilder().setSource("data").setTarget("/data").setReadOnly(true);
     spec.getUpdateConfigBuilder().setParallelism(2);
     World.reservations(spec).setMemoryBytes(1 << 20);
@@ -200,6 +201,7 @@ final class ListsTest {
         .containsExactly(
             "ID | web",
             "Created | 2026-01-01T00:00:00Z",
+            "Container labels | a.b[c]: e",
             "Env | DB_PASSWORD: (hidden)",
             "Labels | a.b[c]: d",
             "Mounts | /data: read only true, source data",

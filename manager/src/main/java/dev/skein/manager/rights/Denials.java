@@ -23,8 +23,7 @@ record Denials(Tenant tenant, String subject) {
 
   /// For what no share allows.
   Rejection adminOnly(String setting) {
-    return of(
-        "only an admin may set %s: leave it out, or ask an admin to deploy it".formatted(setting));
+    return of("only an admin may set %s: ask an admin to deploy it".formatted(setting));
   }
 
   void requireShared(ShareKind kind, String name, String reason) throws Rejection {

@@ -3,6 +3,7 @@ package dev.skein.manager.rights;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_HOST;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_IMAGE;
 
+import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;
@@ -74,6 +75,12 @@ final class Newcomers {
   private void checkHost(String host, Denials denials) throws Rejection {
     if (routes(foreign).anyMatch(route -> route.getHost().equals(host))) {
       denials.requireShared(SHARE_KIND_HOST, host, "has routes outside your stacks");
+    }
+    var state = tenant.state();
+    if (ClusterApi.settings(state).getNamesList().contains(host)
+        || ClusterApi.managers(state).stream()
+            .anyMatch(manager -> host.equalsIgnoreCase(manager.getDescription().getHostname()))) {
+      denials.requireShared(SHARE_KIND_HOST, host, "is a name of the managers");
     }
     var wildcard = "*" + host.substring(Math.max(0, host.indexOf('.')));
     if (Routes.isWildcard(host)) {

@@ -42,8 +42,8 @@ final class SpecRights {
   /// Nodes take the higher ports for their connections and their tasks.
   private static final int PORT_MAX = 32_767;
 
-  /// Docker's API, and the defaults of RPCs, Raft and transfers.
-  private static final Set<Integer> RESERVED = Set.of(2375, 2376, 2377, 2378, 7946);
+  /// Docker's API, and the defaults of RPCs, Raft, the dashboard and transfers.
+  private static final Set<Integer> RESERVED = Set.of(2375, 2376, 2377, 2378, 7080, 7946);
 
   private final Tenant tenant;
   private final ClusterState state;

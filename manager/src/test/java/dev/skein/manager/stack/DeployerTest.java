@@ -32,6 +32,7 @@ import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import io.grpc.Status;
@@ -250,6 +251,17 @@ class DeployerTest extends StackWorld {
     share(share);
     createByHand(spec);
     update("shop_web", each -> each.putLabels("a", "b"));
+  }
+
+  @Test
+  void theManagersNamesNeedAShare() throws Throwable {
+    var cluster = Objects.requireNonNull(world.state().cluster()).toBuilder();
+    cluster.getSpecBuilder().getApiBuilder().addNames("api.test");
+    world.change(ChangeSets.update(cluster.build()));
+    assertThat(
+            denied(
+                () -> createByHand(of("shop_web", "routes { host: 'api.test' target_port: 80 }"))))
+        .contains("a name of the managers");
   }
 
   @Test

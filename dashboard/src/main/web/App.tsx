@@ -83,7 +83,7 @@ function Shell({ link, user, rights }: { link: Link; user: string; rights: strin
           </button>
         </div>
       </header>
-      <main ref={main} tabIndex={-1} class={link.state === "lost" ? "stale" : undefined}>
+      <main ref={main} tabIndex={-1}>
         {link.state === "lost" && (
           <Notice condition="degraded" isSticky>
             <strong>This data is stale.</strong> The connection to the manager was lost at {clock(link.since)}.{" "}

@@ -38,10 +38,12 @@ interface Welcome {
 export const LOST = 0;
 
 const SESSION_ENDED = 4401;
+const TOO_MANY = 4429;
 /** The server sends something every 2 s. */
 const SILENCE_MS = 5000;
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3000;
+const REFUSED_RETRY_MS = 15_000;
 
 const open = new Map<number, { request: Request; receive(message: Message): void }>();
 const listeners = new Set<() => void>();
@@ -80,7 +82,7 @@ export function connect(reason = ""): void {
     receive(JSON.parse(event.data));
   };
   socket.onclose = (event) => {
-    if (event.code !== SESSION_ENDED) return lose(event.reason);
+    if (event.code !== SESSION_ENDED) return lose(event.reason, event.code === TOO_MANY);
     forgetKey(key);
     connect(event.reason);
   };
@@ -104,9 +106,9 @@ function receive(message: Welcome | (Message & { ID?: number })): void {
   }
 }
 
-function lose(reason: string): void {
+function lose(reason: string, isRefused = false): void {
   hangUp();
-  timer = setTimeout(connect, retryMs);
+  timer = setTimeout(connect, isRefused ? REFUSED_RETRY_MS : retryMs);
   retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
   if (link.state === "lost") setLink({ ...link, reason });
   else setLink({ state: "lost", caller: link.state === "open" ? link.caller : undefined, since: Date.now(), reason });

@@ -64,6 +64,17 @@ export function Audit(): VNode {
   );
 }
 
+/** A record names the user, and then the token if there was one. */
+function Actor({ text }: { text: string }): VNode {
+  const [user, token] = text.replace(/^user=/, "").split(" token=");
+  return (
+    <>
+      {user}
+      {token && <small class="wide">token {token}</small>}
+    </>
+  );
+}
+
 function Rows({ records }: { records: Schema["AuditRecord"][] }): VNode {
   return (
     <Table
@@ -80,7 +91,7 @@ function Rows({ records }: { records: Schema["AuditRecord"][] }): VNode {
             </time>
           ),
         },
-        { title: "User", cell: ({ User }) => User },
+        { title: "User", cell: ({ User = "" }) => <Actor text={User} /> },
         {
           title: "Action",
           cell: ({ Action, Target, ID, Details }) => (
@@ -97,7 +108,7 @@ function Rows({ records }: { records: Schema["AuditRecord"][] }): VNode {
           ),
         },
         { title: "Node", style: "wide faint", cell: ({ Node }) => Node },
-        { title: "From", style: "wide faint", cell: ({ From }) => From },
+        { title: "From", style: "wide faint short", cell: ({ From }) => From },
       ]}
     />
   );

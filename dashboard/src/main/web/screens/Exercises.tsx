@@ -9,7 +9,7 @@ import { Action, Field, Form } from "../ui/Action";
 import { Card, Loaded, Page } from "../ui/Page";
 import { Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
-import { Timeline } from "./Timeline";
+import { Happenings, Timeline } from "./Timeline";
 
 /** Keeps what the matching command would print on the screen. */
 async function printed(output: Promise<Schema["LabOutput"]>): Promise<{ show: VNode }> {
@@ -43,20 +43,21 @@ export function Exercises(): VNode {
                   ]}
                 />
               </Card>
-              <Card title="Start an exercise">
-                <Table
-                  rows={lab.Exercises}
-                  keyOf={({ Name }) => Name}
-                  columns={[
-                    {
-                      title: "Exercise",
-                      cell: ({ Name, Title, Obstacle }) => <Named name={Title} below={Obstacle || Name} />,
-                    },
-                    { title: "Actions", style: "buttons", cell: (exercise) => <Start exercise={exercise} /> },
-                  ]}
-                />
-              </Card>
+              <Happenings moments={lab.Timeline} />
             </div>
+            <Card title="Start an exercise">
+              <Table
+                rows={lab.Exercises}
+                keyOf={({ Name }) => Name}
+                columns={[
+                  {
+                    title: "Exercise",
+                    cell: ({ Name, Title, Obstacle }) => <Named name={Title} below={Obstacle || Name} />,
+                  },
+                  { title: "Actions", style: "buttons", cell: (exercise) => <Start exercise={exercise} /> },
+                ]}
+              />
+            </Card>
           </>
         )}
       </Loaded>

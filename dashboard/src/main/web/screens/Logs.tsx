@@ -5,10 +5,10 @@ import { type Failure, stream } from "../api/calls";
 import { LOST } from "../api/connection";
 import { isPassing, useLink } from "../api/hooks";
 import { useParam } from "../router";
-import { clock, command, count, date, number, sentence } from "../text/format";
+import { clock, command, count, date, number } from "../text/format";
 import { type LogLine, logReader } from "../text/logLines";
 import { Warnings } from "../ui/Action";
-import { Notice } from "../ui/Page";
+import { Refusal } from "../ui/Page";
 import { Choices, Search, useChoice } from "../ui/Table";
 
 export const STREAMS_MAX = 16;
@@ -43,8 +43,7 @@ export function Logs({ services, words, name }: { services: string[]; words: str
   }: {
     currentTarget: HTMLElement;
   }): void => setHeld(scrollHeight - scrollTop - clientHeight > 40 ? lines : undefined);
-  if (live.failure && !isRetried(live.failure))
-    return <Notice condition="failing">{sentence(live.failure.message)}</Notice>;
+  if (live.failure && !isRetried(live.failure)) return <Refusal failure={live.failure} />;
   return (
     <>
       <div class="tools">

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useRights, useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { href } from "../router";
-import { count, number } from "../text/format";
+import { count, number, sentence } from "../text/format";
 import { Charts } from "../ui/Charts";
 import { Icon } from "../ui/Icon";
 import { Events, Problems, Progress } from "../ui/Lists";
@@ -97,7 +97,7 @@ function verdictOf(summary: Summary, findings: Schema["Diagnosis.Finding"][]): [
 function Verdict({ summary, findings }: { summary: Summary; findings: Schema["Diagnosis.Finding"][] }): VNode {
   const { Leader, Managers, ManagersReachable, Quorum, RunningTasks, WantedTasks, NodeTally, ServiceTally } = summary;
   const [condition, words] = verdictOf(summary, findings);
-  const spare = ManagersReachable - Quorum;
+
   return (
     <section class="card verdict">
       <h2 aria-live="polite">
@@ -119,8 +119,7 @@ function Verdict({ summary, findings }: { summary: Summary; findings: Schema["Di
         </Figure>
         <Figure title="Managers reachable" value={ManagersReachable} of={Managers}>
           <span>
-            <a href={href(["nodes", Leader])}>{Leader}</a> leads. The quorum is {Quorum}, so{" "}
-            {spare > 0 ? spare : "none"} may fail.
+            <a href={href(["nodes", Leader])}>{Leader}</a> leads · quorum {Quorum}
           </span>
         </Figure>
       </div>
@@ -191,7 +190,7 @@ function Diagnosis({ findings, passed }: { findings: Schema["Diagnosis.Finding"]
               <span class="faint">
                 {all.length > 5 ? count(all.length, "node") : all.map(({ Node }) => Node).join(", ")}
               </span>
-              <p>{Detail}</p>
+              <p>{sentence(Detail ?? "")}</p>
             </div>
           </li>
         );

@@ -59,7 +59,7 @@ function Details({
       tabs={{
         overview: () => (
           <>
-            {Rollout && (
+            {Rollout && isNews(Rollout) && (
               <Card title="Rollout">
                 <Progress rollout={Rollout} />
               </Card>
@@ -92,6 +92,10 @@ function Details({
   );
 }
 
+/** An update that has ended well leaves the screen after a while. */
+const isNews = ({ Condition, StartedAt = "" }: Schema["Rollout"]): boolean =>
+  Condition !== "healthy" || Date.now() - Date.parse(StartedAt) < 15 * 60_000;
+
 function Explanation(props: {
   explanation: Schema["ExplainServiceResponse"];
   service: Schema["ServiceRow"];
@@ -100,6 +104,7 @@ function Explanation(props: {
   const { Condition, Name } = props.service;
   if (AsDesired && Condition !== "degraded" && Condition !== "failing") return null;
   const shown = Slots.slice(0, 5);
+  const refusals = Slots.flatMap(({ Refusals = [] }) => Refusals);
   const more = Slots.length - shown.length + SlotsOmitted;
   return (
     <Card title="What is going on" aside={<code class="faint">{command("service", "explain", Name)}</code>}>
@@ -111,10 +116,17 @@ function Explanation(props: {
               <div key={text}>{text}</div>
             ))}
             {shown.map(({ Slot, Sentence }) => (
-              <p key={Slot}>
-                <strong>{Slot}</strong> {Sentence}
-              </p>
+              <p key={Slot}>{Sentence}</p>
             ))}
+            {refusals.length > 0 && (
+              <p>
+                {refusals
+                  .slice(0, 5)
+                  .map(({ NodeName, Reason }) => `${NodeName}: ${Reason}`)
+                  .join("; ")}
+                {refusals.length > 5 && "; …"}
+              </p>
+            )}
             {more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
           </div>
         </li>

@@ -39,14 +39,18 @@ export function ServiceList({ stack }: { stack?: string }): VNode {
           cell: (row) => (
             <>
               <Status condition={row.Condition} />
-              {row.Summary && <small>{row.Summary}</small>}
+              {row.Summary && row.Condition !== "idle" && <small>{row.Summary}</small>}
             </>
           ),
         },
         { title: "Tasks", style: "number", cell: (row) => `${row.RunningTasks}/${row.WantedTasks}` },
         { title: "CPU", sort: "cpu", style: "number wide", cell: (row) => cpuOf(row.Load) },
         { title: "Memory", sort: "memory", style: "number wide", cell: (row) => memoryOf(row.Load) },
-        { title: "Addresses", style: "wide", cell: (row) => row.Addresses.join(", ") || "–" },
+        {
+          title: "Addresses",
+          style: "wide",
+          cell: (row) => (row.Addresses.length === 0 ? "–" : row.Addresses.map((each) => <div key={each}>{each}</div>)),
+        },
         { title: "Updated", sort: "updated", style: "number wide", cell: (row) => <Age time={row.UpdatedAt} /> },
       ]}
     />

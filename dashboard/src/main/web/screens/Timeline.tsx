@@ -9,7 +9,7 @@ import { Choices, useChoice } from "../ui/Table";
 
 type Moment = Schema["Moment"];
 
-const WINDOWS: Record<string, number> = { "1 min": 60_000, "15 s": 15_000, "5 min": 300_000, "30 min": 1_800_000 };
+const WINDOWS: Record<string, number> = { "1 min": 60_000, "5 min": 300_000, "30 min": 1_800_000 };
 const KINDS = ["cluster", "node", "service"];
 const SENTENCES_MAX = 8;
 
@@ -23,10 +23,6 @@ export function Timeline({ moments }: { moments: Moment[] }): VNode {
     const key = `${KINDS.indexOf(moment.Kind)} ${moment.Name}`;
     lanes.set(key, [...(lanes.get(key) ?? []), moment]);
   }
-  const told = moments
-    .filter(({ Text }) => Text !== "")
-    .slice(-SENTENCES_MAX)
-    .reverse();
   return (
     <Card title="Timeline" aside={<Choices name="window" label="Range of time" choices={Object.keys(WINDOWS)} />}>
       <div class="timeline">
@@ -41,6 +37,17 @@ export function Timeline({ moments }: { moments: Moment[] }): VNode {
           <span>now</span>
         </div>
       </div>
+    </Card>
+  );
+}
+
+export function Happenings({ moments }: { moments: Moment[] }): VNode {
+  const told = moments
+    .filter(({ Text }) => Text !== "")
+    .slice(-SENTENCES_MAX)
+    .reverse();
+  return (
+    <Card title="What happened">
       {told.length === 0 && <Empty>Nothing has happened yet. Kill the leader to see an election.</Empty>}
       <ul class="rows events">
         {told.map((moment) => (

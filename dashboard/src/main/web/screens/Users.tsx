@@ -49,7 +49,7 @@ function UserList(): VNode {
             <Empty>There are no users. Add one to give a colleague a look, or a CI job one stack.</Empty>
           ) : (
             <Table
-              rows={users}
+              rows={users.toSorted((one, other) => (one.Spec?.Name ?? "").localeCompare(other.Spec?.Name ?? ""))}
               keyOf={(user) => user.ID ?? ""}
               columns={[
                 { title: "Name", cell: ({ Spec }) => <Named name={Spec?.Name ?? ""} /> },
@@ -216,7 +216,7 @@ function TokenList(): VNode {
       {(tokens) => (
         <div class="card">
           <Table
-            rows={tokens}
+            rows={tokens.toSorted((one, other) => Date.parse(other.CreatedAt ?? "") - Date.parse(one.CreatedAt ?? ""))}
             keyOf={(token) => token.ID ?? ""}
             columns={[
               { title: "User", cell: ({ User = "", Description }) => <Named name={User} below={Description} /> },

@@ -2,7 +2,8 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import { call, stream } from "../api/calls";
-import { documentWithSheets } from "./styles";
+import { frameReader } from "../text/frames";
+import { redirectStyles } from "./styles";
 
 /** Settles when the program has ended. The terminal stays until the signal. */
 export async function runInTerminal(
@@ -16,12 +17,12 @@ export async function runInTerminal(
     fontFamily: getComputedStyle(host).fontFamily,
     fontSize: 13,
     theme: { background: "#12141a", foreground: "#dfe2ea" },
-    documentOverride: documentWithSheets(signal),
   });
   const fit = new FitAddon();
   const resizer = new ResizeObserver(() => fit.fit());
   terminal.loadAddon(fit);
   terminal.attachCustomKeyEventHandler((event) => !(event.key === "Tab" && event.shiftKey));
+  redirectStyles(signal);
   terminal.open(host);
   fit.fit();
   resizer.observe(host);
@@ -46,7 +47,7 @@ export async function runInTerminal(
       { id },
       {
         begun: () => terminal.focus(),
-        data: (bytes) => terminal.write(bytes),
+        data: frameReader((_, bytes) => terminal.write(bytes)),
         end: (failure) => (failure ? reject(failure) : resolve()),
       },
     );

@@ -1,27 +1,23 @@
 /**
- * A document for xterm.js, which styles its elements with <style> and with style attributes. The content security
- * policy forbids both, so this document's elements do the same through the CSS object model.
+ * xterm.js styles its elements with <style> and with style attributes, and the content security policy forbids both.
+ * Until the signal, new elements do the same through the CSS object model. The option `documentOverride` can't serve,
+ * because the emulator's viewport ignores it.
  */
-export function documentWithSheets(signal: AbortSignal): Document {
+export function redirectStyles(signal: AbortSignal): void {
+  const create = (tag: string): HTMLElement => Document.prototype.createElement.call(document, tag);
   const createElement = (tag: string): HTMLElement =>
-    tag === "style" ? sheetElement(signal) : styleable(document.createElement(tag));
-  return new Proxy(document, {
-    get(target, name) {
-      const value = name === "createElement" ? createElement : Reflect.get(target, name);
-      return typeof value === "function" ? value.bind(target) : value;
-    },
+    tag === "style" ? asSheet(create("template")) : styleable(create(tag));
+  Object.defineProperty(document, "createElement", { value: createElement, configurable: true });
+  signal.addEventListener("abort", () => {
+    Reflect.deleteProperty(document, "createElement");
+    document.adoptedStyleSheets = [];
   });
 }
 
-function sheetElement(signal: AbortSignal): HTMLElement {
+function asSheet(element: HTMLElement): HTMLElement {
   const sheet = new CSSStyleSheet();
   document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
-  signal.addEventListener("abort", () => {
-    document.adoptedStyleSheets = document.adoptedStyleSheets.filter((each) => each !== sheet);
-  });
-  return Object.defineProperty(document.createElement("template"), "textContent", {
-    set: (css: string) => sheet.replaceSync(css),
-  });
+  return Object.defineProperty(element, "textContent", { set: (css: string) => sheet.replaceSync(css) });
 }
 
 function styleable(element: HTMLElement): HTMLElement {

@@ -37,7 +37,10 @@ export function date(ms: number): string {
 
 /** Makes a sentence of one of the daemon's messages. A first word that may be a name keeps its case. */
 export function sentence(text: string): string {
-  const begun = text.replace(/^(an?|the|this|no|not|only|there|too|invalid|permission|your?|it) /, capital);
+  const begun = text.replace(
+    /^(an?|the|this|no|none|not|only|there|too|invalid|permission|your?|it|service|stack|node) /,
+    capital,
+  );
   return /[.!?]$/.test(begun) || begun === "" ? begun : `${begun}.`;
 }
 

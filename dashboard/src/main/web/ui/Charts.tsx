@@ -57,8 +57,8 @@ const PLOTS: Plot[] = [
   },
 ];
 const RANGES: Record<string, string> = {
+  "15 min": "15m",
   "1 hour": "1h",
-  "10 min": "10m",
   "6 hours": "6h",
   "1 day": "24h",
   "1 week": "168h",

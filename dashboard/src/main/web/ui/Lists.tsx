@@ -45,7 +45,7 @@ export function Progress({ rollout, isNamed }: { rollout: Schema["Rollout"]; isN
         </span>
       </div>
       <Bar part={Total ? Done / Total : 1} condition={Condition} />
-      {Message && <p class="faint">{capital(Message)}</p>}
+      {Message && Condition !== "healthy" && <p class="faint">{capital(Message)}</p>}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 // The layout of a screen, and its loading, empty and error states.
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect } from "preact/hooks";
+import type { Failure } from "../api/calls";
 import { isPassing, type Live } from "../api/hooks";
 import type { Condition } from "../api/types";
 import { href, usePlace } from "../router";
@@ -121,6 +122,10 @@ export function Loaded<T>(props: { live: Live<T>; isPart?: boolean; children(dat
       </div>
     );
   }
+  return <Refusal failure={failure} />;
+}
+
+export function Refusal({ failure }: { failure: Failure }): VNode {
   return (
     <Notice condition={isPassing(failure) ? "degraded" : "failing"}>
       {sentence(failure.message)} {isPassing(failure) ? "The page keeps trying." : ADVICE[failure.status]}

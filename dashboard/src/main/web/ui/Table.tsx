@@ -13,7 +13,7 @@ export interface Column<Row> {
   cell(row: Row): ComponentChildren;
   /** The managers' name for this order. */
   sort?: string;
-  /** Classes: `number` aligns right, `wide` needs a wide window, `buttons` has no visible title. */
+  /** Classes: `number` aligns right, `short` does not wrap, `wide` needs a wide window, `buttons` has no visible title. */
   style?: string;
 }
 

@@ -70,7 +70,7 @@ function Actor({ text }: { text: string }): VNode {
   return (
     <>
       {user}
-      {token && <small class="wide">token {token}</small>}
+      {token && <small class="wide">token {token.slice(0, 12)}</small>}
     </>
   );
 }

@@ -34,7 +34,7 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
   }, [run]);
   const open = (event: Event): void => {
     event.preventDefault();
-    if (task) setRun({ task: task.ID, program: program.trim() });
+    if (task) setRun({ task: task.Name, program: program.trim() });
   };
   return (
     <>

@@ -1,4 +1,4 @@
-// The tab's one WebSocket, which carries all calls, watches and streams. docs/dashboard.md has its protocol.
+// The tab's one WebSocket, which carries all calls, watches and streams. `Tab` in docker-api is its other end.
 import { forgetKey, storedKey } from "./session";
 import type { Schema } from "./types";
 

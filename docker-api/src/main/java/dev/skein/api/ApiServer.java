@@ -98,8 +98,8 @@ public final class ApiServer implements AutoCloseable {
     return dashboard.publicServer();
   }
 
-  private String dashboardUrl() {
-    return dashboard.url();
+  private String dashboardUrl(boolean onLoopback) {
+    return dashboard.url(onLoopback);
   }
 
   /// Opens what the replicated state asks for. Call it every few seconds.

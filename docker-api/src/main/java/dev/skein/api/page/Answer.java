@@ -40,7 +40,8 @@ record Answer(int status, JsonElement body) {
 
   /// The message for a tab that has the earlier answer; null if it needs the [#whole] one.
   @Nullable ByteString since(Answer earlier) {
-    if (status != earlier.status
+    if (status != 200
+        || earlier.status != 200
         || !(body instanceof JsonObject is && earlier.body instanceof JsonObject was)) {
       return null;
     }

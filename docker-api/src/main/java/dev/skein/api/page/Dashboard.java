@@ -64,8 +64,15 @@ public final class Dashboard implements Closeable {
     this.node = node;
     this.api = api;
     headers.putAll(apiHeaders);
-    var watches = new Watches(node, sessions.monitor(), () -> System.nanoTime() / 1_000_000);
+    var watches =
+        new Watches(
+            () -> index(node), sessions.monitor()::readiness, () -> System.nanoTime() / 1_000_000);
     browsers = new Browsers(sessions, node, watches, clock);
+  }
+
+  private static long index(LocalNode node) {
+    var replica = node.replica();
+    return replica == null ? 0 : replica.index();
   }
 
   /// A server of the page and the API for the API port. It does not listen yet.
@@ -81,9 +88,9 @@ public final class Dashboard implements Closeable {
   /// Where a browser finds the page.
   ///
   /// @throws ApiException if the build has no page, or its port can't be opened
-  public String url() {
+  public String url(boolean onLoopback) {
     files.require();
-    var published = node.apiUrl();
+    var published = onLoopback ? null : node.apiUrl();
     try {
       return published == null ? listen() : published;
     } catch (IOException e) {

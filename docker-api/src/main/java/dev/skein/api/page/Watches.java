@@ -1,7 +1,6 @@
 package dev.skein.api.page;
 
 import com.google.protobuf.ByteString;
-import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.Monitor;
 import dev.skein.api.http.Response;
 import dev.skein.proto.v1.Principal;
@@ -34,8 +33,8 @@ final class Watches {
   /// @param changed for a tab that has the version before
   record Version(long number, Answer answer, ByteString whole, ByteString changed) {}
 
-  private final LocalNode node;
-  private final Monitor monitor;
+  private final LongSupplier index;
+  private final Supplier<List<Monitor.Check>> readiness;
   private final LongSupplier millis;
 
   // Guarded by this, as are the watches' fields.
@@ -43,10 +42,11 @@ final class Watches {
   private final Pace pace = new Pace();
   private boolean isRunning;
 
+  /// @param index the replica's
   /// @param millis a steady clock
-  Watches(LocalNode node, Monitor monitor, LongSupplier millis) {
-    this.node = node;
-    this.monitor = monitor;
+  Watches(LongSupplier index, Supplier<List<Monitor.Check>> readiness, LongSupplier millis) {
+    this.index = index;
+    this.readiness = readiness;
     this.millis = millis;
   }
 
@@ -81,13 +81,12 @@ final class Watches {
         checkAt = millis.getAsLong() + LEADER_CHECK_MS;
         noLeader = raftProblem();
       }
-      var replica = node.replica();
-      more = tick(replica == null ? 0 : replica.index(), noLeader, hadLeader != (noLeader == null));
+      more = tick(index.getAsLong(), noLeader, hadLeader != (noLeader == null));
     }
   }
 
   private @Nullable String raftProblem() {
-    for (var check : monitor.readiness()) {
+    for (var check : readiness.get()) {
       if (check.name().equals("raft")) {
         return check.problem();
       }
@@ -96,9 +95,10 @@ final class Watches {
   }
 
   /// @return false if nothing is watched any more
-  private synchronized boolean tick(long index, @Nullable String noLeader, boolean leaderChanged) {
+  private synchronized boolean tick(
+      long replicaIndex, @Nullable String noLeader, boolean leaderChanged) {
     var now = millis.getAsLong();
-    var isRound = pace.isDue(index, now);
+    var isRound = pace.isDue(replicaIndex, now);
     for (var watch : watches.values()) {
       if (isRound || leaderChanged) {
         watch.refresh();

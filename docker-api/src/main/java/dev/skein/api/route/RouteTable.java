@@ -58,7 +58,6 @@ import io.grpc.ClientInterceptors;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /// The table of all operations of the API.
@@ -74,7 +73,7 @@ public final class RouteTable {
       Channel control,
       LocalNode node,
       Monitor monitor,
-      Supplier<String> dashboardUrl,
+      DashboardRoutes.Page dashboard,
       InstantSource clock,
       RandomGenerator random) {
     var gateway = new Gateway(node, monitor, clock);
@@ -114,7 +113,7 @@ public final class RouteTable {
     table.addAll(new StatsRoutes(client).operations());
     table.addAll(new VolumeRoutes(node).operations());
     table.addAll(new MonitorRoutes(monitor).operations(VIEW));
-    table.addAll(new DashboardRoutes(client, dashboardUrl).operations());
+    table.addAll(new DashboardRoutes(client, dashboard).operations());
     table.addAll(new AuditRoutes(monitor).operations());
     table.addAll(new UserRoutes(client).operations());
     table.addAll(new TokenRoutes(client).operations());

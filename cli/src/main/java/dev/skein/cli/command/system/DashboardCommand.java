@@ -17,6 +17,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +32,7 @@ public final class DashboardCommand {
     return Leaf.of(
             "[OPTIONS]",
             "Print a link that logs one browser in to the dashboard, and open it. With an ssh://"
-                + " host, forward the dashboard's port until Ctrl-C, unless it has a public URL.")
+                + " host, forward the dashboard's port until Ctrl-C.")
         .flags(
             Flag.string("user", "name", "Make the link for this user (admins only)"),
             Flag.bool("no-open", "Only print the link"))
@@ -48,9 +49,13 @@ public final class DashboardCommand {
   public static String link(
       CommandContext context, EngineClient client, Endpoint daemon, @Nullable String user)
       throws IOException {
-    var target = Query.of("/skein/v1/dashboard/link").withAny("user", user).toString();
-    var link = new TypedClient(client).post(target, null, DashboardLink.getDefaultInstance());
     var local = DevClusterFinder.page(daemon, context.environment());
+    var target = Query.of("/skein/v1/dashboard/link").withAny("user", user);
+    if (local != null || (daemon instanceof Endpoint.Ssh && user == null)) {
+      target = target.with("loopback", 1);
+    }
+    var link =
+        new TypedClient(client).post(target.toString(), null, DashboardLink.getDefaultInstance());
     return local == null ? link.getUrl() : local + "/#" + URI.create(link.getUrl()).getFragment();
   }
 
@@ -75,6 +80,9 @@ public final class DashboardCommand {
       adviseTunnel(context, link, port + account + "@" + login[2]);
     }
     context.announce(link.toString());
+    if (context.terminal()) {
+      context.printError("The link logs one browser in, within ten minutes.");
+    }
     if (opens && context.terminal()) {
       open(context, link);
     }
@@ -98,15 +106,17 @@ public final class DashboardCommand {
   /// Hands the link over in a private file, because other users can read command lines.
   private static void open(CommandContext context, URI link) {
     var environment = context.environment();
-    if ((environment.getOrDefault("DISPLAY", "") + environment.getOrDefault("WAYLAND_DISPLAY", ""))
-        .isEmpty()) {
+    var folder = environment.getOrDefault("XDG_RUNTIME_DIR", "");
+    if (folder.isEmpty()
+        || !(environment.containsKey("DISPLAY") || environment.containsKey("WAYLAND_DISPLAY"))) {
       return;
     }
     try {
-      var folder =
-          environment.getOrDefault("XDG_RUNTIME_DIR", System.getProperty("java.io.tmpdir"));
-      var file = Files.createTempFile(Path.of(folder), "skein-dashboard-", ".html");
-      Files.writeString(file, "<meta http-equiv=refresh content=\"0;url=" + link + "\">");
+      var file = Path.of(folder, "skein-dashboard.html");
+      var page = "<meta http-equiv=refresh content=\"0;url=" + link + "\">";
+      Files.deleteIfExists(file);
+      var mode = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+      Files.writeString(Files.createFile(file, mode), page);
       new ProcessBuilder("setsid", "xdg-open", file.toString())
           .redirectOutput(Redirect.DISCARD)
           .redirectError(Redirect.DISCARD)

@@ -13,21 +13,25 @@ import dev.skein.proto.v1.TokensGrpc;
 import io.grpc.StatusException;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Supplier;
 
 /// `/skein/v1/dashboard/link`: makes a link that logs one browser in.
-///
-/// @param url where a browser finds the page
-public record DashboardRoutes(ControlClient client, Supplier<String> url) {
+public record DashboardRoutes(ControlClient client, Page page) {
+  /// Where a browser finds the page.
+  @FunctionalInterface
+  public interface Page {
+    /// The API port's URL, unless there is none or the loopback address is asked for.
+    String url(boolean onLoopback);
+  }
+
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("POST /skein/v1/dashboard/link?user", "dashboard.link", VIEW)
+        operation("POST /skein/v1/dashboard/link?user&loopback", "dashboard.link", VIEW)
             .answers(DashboardLink.class, this::link));
   }
 
   private DashboardLink link(ApiRequest<?> request) throws StatusException {
     var call = client.call();
-    var page = url.get();
+    var url = page.url(request.flag("loopback"));
     var wanted =
         CreateTokenRequest.newBuilder()
             .setKind(TokenKind.TOKEN_KIND_LINK)
@@ -38,7 +42,7 @@ public record DashboardRoutes(ControlClient client, Supplier<String> url) {
             .create(wanted.build());
     request.answerAt(link.getIndex());
     return DashboardLink.newBuilder()
-        .setUrl(page + "/#code=" + link.getToken())
+        .setUrl(url + "/#code=" + link.getToken())
         .setExpiresAt(link.getExpiresAt())
         .build();
   }

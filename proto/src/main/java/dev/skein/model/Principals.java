@@ -19,8 +19,11 @@ public final class Principals {
   public static final Metadata.Key<Principal> HEADER =
       ProtoUtils.keyForProto(Principal.getDefaultInstance());
 
+  /// The user of [#NOBODY].
+  public static final String ANONYMOUS = "anonymous";
+
   /// Has no rights.
-  public static final Principal NOBODY = Principal.newBuilder().setUser("anonymous").build();
+  public static final Principal NOBODY = Principal.newBuilder().setUser(ANONYMOUS).build();
 
   /// For what the leader does of its own accord.
   public static final Principal LEADER =

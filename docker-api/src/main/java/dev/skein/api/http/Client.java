@@ -75,7 +75,7 @@ public record Client(String user, String from, Trust trust) {
         var user =
             tls != null && trust == Trust.ADMIN
                 ? "tls=" + tls.engine().getSession().getPeerPrincipal().getName()
-                : Principals.NOBODY.getUser();
+                : Principals.ANONYMOUS;
         return new Client(user, address.getAddress().getHostAddress(), trust);
       }
       if (connection instanceof EpollDomainSocketChannel unix) {

@@ -11,6 +11,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.DashboardLink;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -62,6 +63,10 @@ public final class DashboardCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var user = arguments.text("user");
+    if (user != null && user.isEmpty()) {
+      // An unset variable must not hand the caller's own link to somebody else.
+      throw new UsageException("--user needs a name");
+    }
     var link = URI.create(link(context, client, client.endpoint(), user));
     var isLoopback = link.getScheme().equals("http");
     var login = context.environment().getOrDefault("SSH_CONNECTION", "").split(" ", -1);

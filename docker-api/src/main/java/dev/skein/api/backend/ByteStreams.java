@@ -35,6 +35,7 @@ public final class ByteStreams {
   public static InputStream of(Response.Source source) {
     return new InputStream() {
       private InputStream part = InputStream.nullInputStream();
+      private boolean ended;
 
       @Override
       public int read() throws IOException {
@@ -47,10 +48,11 @@ public final class ByteStreams {
       }
 
       private InputStream filled() throws IOException {
-        if (part.available() == 0) {
+        if (!ended && part.available() == 0) {
           letOthersRun();
           try {
             part = source.read().newInput();
+            ended = part.available() == 0;
           } catch (InterruptedException e) {
             throw interrupted(e);
           }

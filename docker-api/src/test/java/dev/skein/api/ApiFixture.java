@@ -19,6 +19,8 @@ import io.grpc.Server;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -87,7 +89,9 @@ final class ApiFixture implements AutoCloseable {
 
   /// Before another control API than the fake; its node is in no swarm yet.
   static ApiFixture over(BindableService... leader) throws IOException {
-    return new ApiFixture(List.of(leader), ApiLimits.DEFAULT, config -> config);
+    var anyPort = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+    return new ApiFixture(
+        List.of(leader), ApiLimits.DEFAULT, config -> config.withDashboard(anyPort));
   }
 
   static ApiFixture withTls(ApiConfig.Tls tls) throws IOException {

@@ -349,4 +349,9 @@ class ClusterImageRoutesTest {
     api.node.becomeWorker();
     assertThat(missing("layer")).contains("run this command on a manager");
   }
+
+  @Test
+  void anEmptyArchiveIsRefusedWithoutWaitingForMore() throws IOException {
+    assertThat(client.request("POST", "/images/load", "").status()).isEqualTo(400);
+  }
 }

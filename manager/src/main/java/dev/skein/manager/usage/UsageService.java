@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /// Answers users and other managers from this manager's records. Thread-safe.
-final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
+public final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   private static final int WAIT_SECONDS = 5;
 
   /// A node's requests and errors are those of all stacks.
@@ -37,7 +37,7 @@ final class UsageService extends UsageRecordsGrpc.UsageRecordsImplBase {
   /// One call reads at a time, so that calls can't take all processors or pile up at a stuck disk.
   private final Semaphore turn = new Semaphore(1, true);
 
-  UsageService(ClusterStore cluster, UsageStore store, InstantSource clock) {
+  public UsageService(ClusterStore cluster, UsageStore store, InstantSource clock) {
     this.cluster = cluster;
     this.store = store;
     this.clock = clock;

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /// One manager's records: for each [Tier] a ring of files, each with one step. They are written
 /// without fsync, and every read checks them. A damaged record counts as missing, so it is copied
 /// or computed again. Thread-safe; all methods may wait for the disk.
-final class UsageStore implements AutoCloseable {
+public final class UsageStore implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(UsageStore.class);
 
   /// The free space that is left to Raft, or a tenth of a smaller disk.
@@ -41,7 +41,7 @@ final class UsageStore implements AutoCloseable {
   private boolean closed;
 
   /// @param directory its parent must exist
-  UsageStore(Path directory) {
+  public UsageStore(Path directory) {
     var disk = directory.resolveSibling(".").toFile();
     this(
         directory,

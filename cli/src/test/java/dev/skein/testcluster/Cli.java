@@ -10,6 +10,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
@@ -31,7 +32,7 @@ public final class Cli {
       List.of("The swarm does not have a leader", "This node is joining or starting");
 
   private final String host;
-  private final String home;
+  private final Map<String, String> environment;
 
   /// @param host as for `--host`
   public Cli(String host) {
@@ -40,8 +41,14 @@ public final class Cli {
 
   /// @param home the user's home directory
   public Cli(String host, String home) {
+    this(host, home, Map.of());
+  }
+
+  /// @param variables further variables of the client's environment
+  public Cli(String host, String home, Map<String, String> variables) {
     this.host = host;
-    this.home = home;
+    environment = new HashMap<>(variables);
+    environment.putAll(Map.of("SKEIN_HOST", host, "HOME", home, "TZ", "UTC"));
   }
 
   /// Runs a command.
@@ -65,7 +72,7 @@ public final class Cli {
         new CommandContext(
             new PrintStream(out, true, UTF_8),
             new PrintStream(err, true, UTF_8),
-            Map.of("SKEIN_HOST", host, "HOME", home, "TZ", "UTC"),
+            environment,
             InstantSource.system(),
             System::nanoTime,
             new Patience(begin + PATIENCE.toNanos()),

@@ -9,11 +9,13 @@ import com.sun.net.httpserver.HttpServer;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.host.process.ProcFs;
 import dev.skein.system.client.DataFiles;
+import dev.skein.system.client.Docker;
 import dev.skein.system.client.EchoClient;
 import dev.skein.system.client.EchoReplica;
 import dev.skein.system.client.Repeating;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Outcome;
 import dev.skein.testcluster.Pebble;
@@ -57,6 +59,8 @@ final class HttpsStoryTest {
   private static final String HOST = "shop.example.com";
   private static final int HTTP = freePortFrom(18080);
   private static final int HTTPS = freePortFrom(18443);
+  private static final int API = freePortFrom(17443);
+  private static final String API_HOST = "skein.example.com";
 
   /// The requests on one connection of curl.
   private static final int BATCH = 20;
@@ -182,9 +186,57 @@ final class HttpsStoryTest {
     }
   }
 
-  /// The gRPC client trusts only the first CA, so its calls succeed only on its first connection.
+  /// The token is older than the route, so no client looks up the route's host.
   @Test
   @Order(5)
+  void aTokenReachesEachManagerDirectlyAndThroughTheRouteOfTheApi() throws Exception {
+    var nobody = CLUSTER.node("m1").address().replaceFirst("\\d+$", "201");
+    skein("swarm update --api-port " + API + " --api-name " + nobody);
+    skein("user create eve --role viewer");
+    var token = skein("token create eve");
+    var variables = Map.of("SKEIN_TOKEN", token);
+    var eve = new Cli("", "/nonexistent", variables);
+    Await.soon(
+        "it goes on to a manager", () -> assertThat(eve.ok("service", "ls")).contains("shop"));
+    assertThat(eve.fails("service", "rm", "shop")).contains("permission denied");
+    var root = Files.writeString(directory.resolve("ca.pem"), eve.ok("route", "ca")).toString();
+
+    ca.point(API_HOST, CLUSTER.node("m2").address());
+    skein("swarm update --api-route " + API_HOST);
+    var bearer = "Authorization: Bearer " + token;
+    for (var node : CLUSTER.nodes()) {
+      var direct = "https://" + node.address() + ":" + API + "/skein/v1/whoami";
+      assertThat(curl(node, HOST, "--cacert", root, "-H", bearer, direct).ok().out())
+          .contains("eve");
+      assertThat(curl(node, HOST, "--cacert", root, direct).ok().out()).contains("needs a token");
+      var routed = url(API_HOST) + "skein/v1/whoami";
+      var issuer = ca.issuingRoot().toString();
+      Await.soon(
+          "the route has the CA's certificate",
+          () ->
+              assertThat(curl(node, API_HOST, "--cacert", issuer, "-H", bearer, routed).out())
+                  .contains("eve"));
+      var behindRoute = new Cli("tcp://" + node.address() + ":" + HTTPS, "/nonexistent", variables);
+      assertThat(behindRoute.ok("service", "ls")).contains("shop");
+    }
+
+    Files.writeString(
+        directory.resolve("config.json"),
+        "{\"HttpHeaders\": {\"Authorization\": \"Bearer " + token + "\"}}");
+    var manager = "tcp://" + CLUSTER.follower().address() + ":" + API;
+    var docker = new Docker(manager, directory, Map.of("DOCKER_TLS_VERIFY", "1"));
+    assertThat(docker.ok("service", "ls")).contains("shop");
+    assertThat(docker.fails("service", "rm", "shop")).contains("permission denied");
+
+    skein("swarm update --api-port 0");
+    Await.soon(
+        "the ports close",
+        () -> assertThat(eve.fails("service", "ls")).contains("Cannot connect to a manager"));
+  }
+
+  /// The gRPC client trusts only the first CA, so its calls succeed only on its first connection.
+  @Test
+  @Order(6)
   void renewalsUpdatesAndAnAbsentCaLoseNoRequest() throws Exception {
     var node = CLUSTER.node("m1");
     var answers = new ConcurrentLinkedQueue<String>();
@@ -248,7 +300,7 @@ final class HttpsStoryTest {
   }
 
   @Test
-  @Order(6)
+  @Order(7)
   void aRequestWakesAServiceAtZero() throws Exception {
     awaitServedByAll(ca.issuingRoot());
     skein("service autoscale --min 0 --max 1 --target-rps 100 --scale-down-delay 1s shop");
@@ -260,7 +312,7 @@ final class HttpsStoryTest {
   }
 
   @Test
-  @Order(7)
+  @Order(8)
   void aNodeServesAfterARestartWithoutAQuorumAndHasNoKeyInPlaintext() throws Exception {
     awaitServedByAll(ca.issuingRoot());
     var node = CLUSTER.node("m1");
@@ -280,7 +332,7 @@ final class HttpsStoryTest {
   }
 
   @Test
-  @Order(8)
+  @Order(9)
   void theProxiesEndWithTheLastRoute() throws Exception {
     for (var name : List.of("m2", "m3")) {
       assertThat(proxies(CLUSTER.node(name))).hasSize(1);

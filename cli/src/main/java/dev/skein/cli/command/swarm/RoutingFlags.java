@@ -1,16 +1,19 @@
 package dev.skein.cli.command.swarm;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
+import dev.skein.model.LetterCase;
+import dev.skein.model.RouteCheck;
 import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// The options for the cluster's routes. An empty value restores a default.
+/// The options for the cluster's routes and its API port. An empty value restores a default.
 final class RoutingFlags {
   private RoutingFlags() {}
 
@@ -35,7 +38,14 @@ final class RoutingFlags {
             "file",
             "Root certificate of a private CA's directory (PEM); '' for the system's",
             RoutingFlags::read),
-        Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"));
+        Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"),
+        Flag.uint("api-port", "The managers' TLS port for tokens and the dashboard; 0 for none"),
+        Flag.list("api-name", "name", "Further names or addresses of that port; '' for none"),
+        Flag.of(
+            "api-route",
+            "host",
+            "Also serve that port as a route of this host; '' for none",
+            text -> text.isBlank() ? "" : RouteCheck.host(text.strip())));
   }
 
   private static String read(String file) {
@@ -57,12 +67,7 @@ final class RoutingFlags {
     arguments.copy("route-nodes", spec, "Routing.NodeLabel");
     if (arguments.has("trusted-proxy")) {
       arguments.copy("trusted-proxy", spec, "Routing.TrustedProxies");
-      List<String> proxies =
-          Stream.of(String.join(",", arguments.texts("trusted-proxy")).split(","))
-              .map(String::strip)
-              .filter(each -> !each.isEmpty())
-              .toList();
-      spec.getAsJsonObject("Routing").add("TrustedProxies", Json.strings(proxies));
+      spec.getAsJsonObject("Routing").add("TrustedProxies", items(arguments, "trusted-proxy"));
     }
     String directory = arguments.text("acme-directory");
     if (directory != null
@@ -79,5 +84,24 @@ final class RoutingFlags {
     arguments.copy("acme-email", spec, "Routing.ACME.Email");
     arguments.copy("acme-ca-root", spec, "Routing.ACME.CARoot");
     arguments.copy("acme-agree-terms", spec, "Routing.ACME.AgreeTerms");
+    arguments.copy("api-port", spec, "API.Port");
+    if (arguments.has("api-port")
+        && spec.get("API") instanceof JsonObject api
+        && api.get("Port").getAsLong() == 0
+        && api.remove("Route") != null) {
+      arguments.warn("without the API port, its route is removed too");
+    }
+    arguments.copy("api-route", spec, "API.Route");
+    if (arguments.has("api-name")) {
+      arguments.copy("api-name", spec, "API.Names");
+      spec.getAsJsonObject("API").add("Names", items(arguments, "api-name"));
+    }
+  }
+
+  /// The values of a flag that may be repeated or have commas, in lower case.
+  private static JsonArray items(Arguments arguments, String flag) {
+    String all = LetterCase.lower(String.join(",", arguments.texts(flag)));
+    return Json.strings(
+        Stream.of(all.split(",")).map(String::strip).filter(each -> !each.isEmpty()).toList());
   }
 }

@@ -125,7 +125,6 @@ public final class SwarmCommands {
                 "force-new-cluster",
                 "Recover from a lost quorum: keep the state, with this node as the only manager"))
         .flags(RoutingFlags.all())
-        .flags(ApiFlags.all())
         .examples(
             "skein swarm init",
             "skein swarm init --advertise-addr 192.168.99.100",
@@ -172,7 +171,6 @@ public final class SwarmCommands {
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
     BackupFlags.apply(spec, arguments);
     RoutingFlags.apply(spec, arguments);
-    ApiFlags.apply(spec, arguments);
   }
 
   static Leaf join() {
@@ -324,7 +322,6 @@ public final class SwarmCommands {
             SwarmLock.AUTOLOCK)
         .flags(BackupFlags.all())
         .flags(RoutingFlags.all())
-        .flags(ApiFlags.all())
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",

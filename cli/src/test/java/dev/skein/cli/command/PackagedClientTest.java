@@ -113,6 +113,8 @@ class PackagedClientTest {
 
     assertThat(run(1, "SKEIN_HOST=/nowhere skein node ls").code()).isEqualTo(125);
     assertThat(run(1, "SKEIN_NO_RESIDENT=1 skein node ls -q")).isEqualTo(NODES);
+    String token = "skein_" + "k".repeat(25) + "_" + "5e".repeat(32);
+    assertThat(run(1, "SKEIN_TOKEN=" + token + " skein node ls -q")).isEqualTo(NODES);
     assertThat(run(1, "cp -a 'a package' other; other/bin/skein node ls -q")).isEqualTo(NODES);
     daemon.on("POST /secrets/create", "{\"ID\":\"s1\"}");
     assertThat(run(1, "printf abc | skein secret create key -").out()).isEqualTo("s1\n");

@@ -216,14 +216,16 @@ public final class UserCommands {
                 }));
   }
 
-  /// Names the cause if the daemon has no such operation.
+  /// Names the cause if the daemon or its leader knows no users.
   static ClientAction explained(ClientAction action) {
     return (context, arguments, client) -> {
       try {
         return action.run(context, arguments, client);
       } catch (ApiException e) {
-        if (e.status() == 404 && "page not found".equals(e.getMessage())) {
-          throw new FailureException("This daemon is too old for users: upgrade the cluster.");
+        if (String.valueOf(e.getMessage())
+            .matches("page not found|Method not found: .*|cannot \\w+ objects of kind .*")) {
+          throw new FailureException(
+              "This daemon or the leader is too old for users: upgrade the cluster.");
         }
         throw e;
       }

@@ -15,6 +15,7 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.LabPulse;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
@@ -204,6 +205,28 @@ class DashboardTest {
         .contains("Spec", "Version")
         .doesNotContain("ID", "CreatedAt");
     assertThat(tabs.getLast().heartbeat.get()).isTrue();
+  }
+
+  @Test
+  void withoutALeaderOnlyTheLabOfALocalClusterServesAndOnlyAdmins() throws Exception {
+    asAdmin("/skein/v1/users", "{'Name':'vera','Role':'viewer'}");
+    var viewer = logIn(link("vera"));
+    var admin = logIn(link);
+    leader.shutdownNow();
+    assertThat(greet(admin).closed.get()).startsWith("1013 ");
+
+    monitor.pulse = LabPulse.newBuilder().setLocalCluster(true).build();
+    assertThat(greet(viewer).closed.get()).startsWith("1013 ");
+    assertThat(greet(new Session(admin.cookie(), viewer.key())).closed.get()).startsWith("1013 ");
+    var tab = open(admin);
+    for (var path : List.of("/version", "/skein/v1/lab/../audit", "/skein/v1/labs")) {
+      refused(tab, "'Method':'GET','Path':'" + path + "'", 503, "lost the leader");
+    }
+    var answer = tab.send("{'ID':2,'Method':'GET','Path':'/skein/v1/lab/pulse'}").next();
+    assertThat(answer.get("Status").getAsInt()).isEqualTo(200);
+
+    monitor.pulse = monitor.pulse.toBuilder().setHearsLeader(true).build();
+    assertThat(tab.closed.get()).startsWith("1012 ");
   }
 
   @Test

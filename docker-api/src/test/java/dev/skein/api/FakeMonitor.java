@@ -11,6 +11,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /// A daemon that measures nothing, and keeps its audit log in memory.
 final class FakeMonitor implements Monitor {
   final List<AuditRecord> records = new CopyOnWriteArrayList<>();
+  volatile LabPulse pulse = LabPulse.getDefaultInstance();
 
   @Override
   public void record(AuditRecord.Builder record) {
@@ -29,7 +30,7 @@ final class FakeMonitor implements Monitor {
 
   @Override
   public LabPulse pulse() {
-    return LabPulse.getDefaultInstance();
+    return pulse;
   }
 
   @Override

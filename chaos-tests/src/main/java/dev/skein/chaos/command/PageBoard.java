@@ -3,11 +3,13 @@ package dev.skein.chaos.command;
 import dev.skein.chaos.exercise.Attempt;
 import dev.skein.chaos.exercise.Exercise;
 import dev.skein.chaos.exercise.Exercises;
+import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ExerciseBoard;
 import dev.skein.proto.v1.LabView;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 
 /// Describes the exercises to the page, from the files that the commands keep.
@@ -30,7 +32,8 @@ public final class PageBoard implements ExerciseBoard {
               exercise.isolated() && !isIsolated ? ExerciseCommands.needsIsolation(exercise) : "");
     }
     var attempt = new Attempt(cluster.root().resolve("chaos"));
-    var told = attempt.told().orElse(null);
+    var createdAt = Files.getLastModifiedTime(DevClusterFinder.pagePort(cluster.root()));
+    var told = attempt.told(createdAt.toMillis()).orElse(null);
     if (told != null) {
       var shown = view.getAttemptBuilder().setName(told.exercise()).setText(told.text());
       if (!attempt.isUnderWay()) {

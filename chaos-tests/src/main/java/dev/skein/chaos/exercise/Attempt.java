@@ -130,9 +130,10 @@ public final class Attempt {
     write(TOLD, GSON.toJson(told));
   }
 
-  /// Empty before the first exercise.
-  public Optional<Told> told() throws IOException {
-    return read(TOLD, Told.class);
+  /// Empty unless it was told after this time: the files outlive a cluster.
+  public Optional<Told> told(long sinceMillis) throws IOException {
+    var isRecent = directory.resolve(TOLD).toFile().lastModified() >= sinceMillis;
+    return isRecent ? read(TOLD, Told.class) : Optional.empty();
   }
 
   /// Ends the exercise after its submission.

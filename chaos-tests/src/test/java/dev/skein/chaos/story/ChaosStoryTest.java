@@ -159,8 +159,8 @@ class ChaosStoryTest {
     assertThat(view.getAttempt().getText()).contains("of 100 points");
     assertThat(view.getTimelineList())
         .extracting(moment -> moment.getName() + " " + moment.getState())
-        .containsSubsequence(dead + " killed", "cluster leader")
         .containsSubsequence(dead + " killed", dead + " joining");
+    assertThat(view.getTimelineList()).anyMatch(moment -> moment.getText().contains("was elected"));
   }
 
   /// The answer of an operation of the lab, and its status.

@@ -134,7 +134,9 @@ final class PublishedPorts {
   private void readServices() throws IOException {
     for (var node : runningNodes()) {
       try (var client = node.client()) {
-        var swarm = new TypedClient(client).get("/swarm", Cluster.getDefaultInstance());
+        // Not `/swarm`, which has the join tokens and so goes into the audit log.
+        var shown = client.object("/info").getAsJsonObject("Swarm").get("Cluster");
+        var swarm = TypedClient.read(shown, Cluster.getDefaultInstance());
         var routing = swarm.getSpec().getRouting();
         var forRoutes =
             Stream.of(Routes.httpPort(routing), Routes.httpsPort(routing))

@@ -70,6 +70,11 @@ final class Timeline {
   private String clusterState = "";
   private @Nullable Instant leaderLostAt;
 
+  private boolean hasListed;
+
+  /// False while it notes what it has found at first, which is no event and gets no sentence.
+  private boolean isTelling;
+
   Timeline(InstantSource clock) {
     this.clock = clock;
   }
@@ -93,6 +98,7 @@ final class Timeline {
   /// Notes the first moments.
   synchronized void begin() {
     update();
+    isTelling = true;
   }
 
   /// @param state of a node's daemon: `running`, `paused` or `stopped`
@@ -122,11 +128,11 @@ final class Timeline {
     }
   }
 
-  /// Whether to ask for a node's pulse now: always if it can begin or end an election, and
+  /// Whether to ask for a node's pulse now: always if it can win an election, and
   /// otherwise once in a period.
   synchronized boolean awaitsPulse(String name, Duration period) {
     var machine = machine(name);
-    var isUrgent = leader == null ? machine.pulse.getManager() : machine.equals(leader);
+    var isUrgent = leader == null && machine.pulse.getManager();
     if (!isUrgent && machine.askedAt.isAfter(clock.instant().minus(period))) {
       return false;
     }
@@ -152,6 +158,7 @@ final class Timeline {
   ///
   /// @param tasks those that are desired to run
   synchronized void listed(List<Node> nodes, List<Service> all, List<Task> tasks) {
+    isTelling = hasListed;
     var names = new HashMap<String, String>();
     all.forEach(service -> names.put(service.getId(), service.getSpec().getName()));
     for (var machine : machines.values()) {
@@ -183,6 +190,8 @@ final class Timeline {
         noteService(spec.getName(), spec.getMode().getReplicated().getReplicas());
       }
     }
+    hasListed = true;
+    isTelling = true;
     update();
   }
 
@@ -229,11 +238,8 @@ final class Timeline {
     var managers = machines.values().stream().filter(machine -> machine.isManager).count();
     var voters = machines.values().stream().filter(machine -> machine.pulse.getManager()).count();
     if (leader != null && !leader.equals(before)) {
-      var text =
-          clusterState.isEmpty()
-              ? " leads."
-              : " was elected" + since(leaderLostAt, "the leader was lost") + ".";
-      noteCluster(CONDITION_HEALTHY, "leader", leader.name + text);
+      var text = leader.name + " was elected" + since(leaderLostAt, "the leader was lost") + ".";
+      noteCluster(CONDITION_HEALTHY, leader.name + " leads", text);
     } else if (leader == null && voters * 2 <= managers) {
       var text =
           "Only %d of %d managers can vote, so nothing can be changed.".formatted(voters, managers);
@@ -300,7 +306,7 @@ final class Timeline {
             .setName(name)
             .setCondition(condition)
             .setState(state)
-            .setText(text)
+            .setText(isTelling ? text : "")
             .build());
     if (moments.size() > MOMENTS_MAX) {
       moments.stream().filter(this::isPast).findFirst().ifPresent(moments::remove);

@@ -36,13 +36,10 @@ class LabTest {
     NAMES.forEach(name -> timeline.add(name, true, "running", pulse(name.equals("m1") ? 1 : 0)));
     timeline.begin();
     list("", 3, "m1", "m2", "m3");
-    assertThat(news())
-        .containsExactly(
-            "m1 leads.",
-            "m1 is the leader.",
-            "m2 is a manager.",
-            "m3 is a manager.",
-            "web runs 3 of 3 replicas.");
+    assertThat(news()).containsOnly("");
+    assertThat(timeline.moments())
+        .extracting(Moment::getState)
+        .containsExactly("m1 leads", "leader", "manager", "manager", "3/3");
   }
 
   private static LabPulse pulse(long term) {

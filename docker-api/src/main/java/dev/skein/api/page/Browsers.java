@@ -59,7 +59,8 @@ final class Browsers {
   }
 
   Response logOut(Head head, String cookie) throws Exception {
-    sessions.end(authenticate(head, cookie, head.header("X-Skein-Key")), Client.current().from());
+    sessions.end(
+        authenticate(session(head, cookie, head.header("X-Skein-Key"))), Client.current().from());
     return withCookie(head, cookie + "=", 0, new JsonObject());
   }
 
@@ -75,16 +76,18 @@ final class Browsers {
             cookie + (head.isSecure() ? "; Secure" : "")));
   }
 
-  private Principal authenticate(Head head, String name, String key) throws InterruptedException {
+  private static String session(Head head, String name, String key) {
     for (var cookie : ServerCookieDecoder.STRICT.decodeAll(head.header("Cookie"))) {
       if (cookie.name().equals(name) && key.length() == KEY_CHARS) {
-        var from = Client.current().from();
-        return sessions
-            .logins()
-            .authenticate(cookie.value() + key, TokenKind.TOKEN_KIND_SESSION, from);
+        return cookie.value() + key;
       }
     }
     throw new ApiException(401, "not logged in: run \"skein dashboard\" for a link");
+  }
+
+  private Principal authenticate(String session) throws InterruptedException {
+    var from = Client.current().from();
+    return sessions.logins().authenticate(session, TokenKind.TOKEN_KIND_SESSION, from);
   }
 
   /// Serves a tab from its first message to its end.
@@ -93,7 +96,7 @@ final class Browsers {
     try {
       var first = socket.receive();
       if (first != null) {
-        serve(socket, authenticate(head, cookie, Call.text(Request.json(first), "Key")), api);
+        admit(socket, session(head, cookie, Call.text(Request.json(first), "Key")), api);
       }
     } catch (ApiException e) {
       var code =
@@ -107,10 +110,28 @@ final class Browsers {
     }
   }
 
-  private void serve(WebSocket socket, Principal principal, Responder api)
+  private void admit(WebSocket socket, String session, Responder api)
+      throws IOException, InterruptedException {
+    var lab = new LabTab(session, node, sessions.monitor(), clock, api);
+    var admin = lab.admin();
+    if (admin == null) {
+      var principal = authenticate(session);
+      try (var _ =
+          sessions.logins().watch(principal, end -> socket.close(code(end), end.reason()))) {
+        serve(socket, principal, api, watches);
+      }
+    } else {
+      try (var _ = lab.watch(() -> socket.close(CHANGED, "there is a leader again"))) {
+        // Watches of its own, so that it neither gets other tabs' answers nor gives them refusals.
+        serve(socket, admin, lab, watches.unshared());
+      }
+    }
+  }
+
+  private void serve(WebSocket socket, Principal principal, Responder api, Watches shared)
       throws IOException, InterruptedException {
     int tabs = tabsByUser.merge(principal.getUser(), 1, Integer::sum);
-    try (var _ = sessions.logins().watch(principal, end -> socket.close(code(end), end.reason()))) {
+    try {
       if (tabs > TABS_MAX) {
         throw new ApiException(429, "a user may have " + TABS_MAX + " tabs open: close some");
       }
@@ -118,7 +139,7 @@ final class Browsers {
       welcome.add("Principal", ProtoJson.toJson(principal));
       welcome.addProperty("Node", node.description().getHostname());
       socket.send(ByteString.copyFromUtf8(welcome.toString()));
-      new Tab(socket, principal, api, watches).serve();
+      new Tab(socket, principal, api, shared).serve();
     } finally {
       tabsByUser.computeIfPresent(principal.getUser(), (_, open) -> open == 1 ? null : open - 1);
     }

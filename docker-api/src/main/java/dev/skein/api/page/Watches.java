@@ -50,6 +50,11 @@ final class Watches {
     this.millis = millis;
   }
 
+  /// Another one, which shares no call with this one.
+  Watches unshared() {
+    return new Watches(index, readiness, millis);
+  }
+
   long millis() {
     return millis.getAsLong();
   }

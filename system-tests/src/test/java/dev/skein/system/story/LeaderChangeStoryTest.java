@@ -3,6 +3,8 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.JsonParser;
+import dev.skein.cli.format.Json;
 import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
@@ -12,9 +14,11 @@ import dev.skein.testcluster.TestCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeMap;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -150,6 +154,8 @@ final class LeaderChangeStoryTest {
   void aRollingUpdateAndADrainGoOnWhenTheLeaderIsKilled() throws Exception {
     var before = running("web", REPLICAS);
     var w2 = CLUSTER.node("w2").id();
+    Await.soon("usage is recorded", () -> assertThat(memoryHistory()).hasSizeGreaterThan(1));
+    var recorded = memoryHistory().firstEntry();
     cli().ok("service", "update", "--detach", "--force", "web");
     cli().ok("node", "update", "--availability", "drain", "--drain-deadline", "5m", "w2");
     var killed = CLUSTER.leader();
@@ -158,9 +164,24 @@ final class LeaderChangeStoryTest {
     Await.soon("w2 is empty", () -> assertThat(CLUSTER.node("w2").taskProcesses()).isEmpty());
     assertThat(Tasks.awaitRunning(CLUSTER.leader(), "web", REPLICAS))
         .noneMatch(task -> task.node().equals(w2));
+    assertThat(memoryHistory()).contains(recorded);
     cli().ok("node", "update", "--availability", "active", "w2");
     killed.start();
     CLUSTER.awaitReady(5, 3);
+  }
+
+  /// The measured steps of the last hour, by their time.
+  private TreeMap<Instant, Double> memoryHistory() throws Exception {
+    var history = JsonParser.parseString(cli().ok(words("usage --service web --format json")));
+    var time = Instant.parse(Json.text(history, "Start"));
+    var measured = new TreeMap<Instant, Double>();
+    for (var value : Json.array(history, "MemoryBytes")) {
+      if (value.getAsDouble() > 0) {
+        measured.put(time, value.getAsDouble());
+      }
+      time = time.plusSeconds(10);
+    }
+    return measured;
   }
 
   @Test

@@ -150,12 +150,12 @@ public abstract class SupervisingRuntime<T extends StartedTask> implements TaskR
   @Override
   public TaskUsage usage(String taskId) throws IOException {
     var task = find(taskId);
-    var main = task.main();
-    var usage = task.runs() ? services.containment().usage(taskId, main) : TaskUsage.NONE;
-    if (main == null || !task.runs() || !ProcFs.hasOwnNetwork(main.pid())) {
+    var usage = task.runs() ? services.containment().usage(taskId, task.main()) : TaskUsage.NONE;
+    var pid = task.sharedView().pid();
+    if (!task.runs() || !ProcFs.hasOwnNetwork(pid)) {
       return usage;
     }
-    var links = ProcFs.linkTraffic(main.pid());
+    var links = ProcFs.linkTraffic(pid);
     return usage.withLinks(
         links.stream().mapToLong(ProcFs.LinkTraffic::receivedBytes).sum(),
         links.stream().mapToLong(ProcFs.LinkTraffic::sentBytes).sum());

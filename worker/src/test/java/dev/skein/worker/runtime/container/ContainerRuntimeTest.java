@@ -1,14 +1,17 @@
 package dev.skein.worker.runtime.container;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.cgroup.Limits;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Execution;
+import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
@@ -188,6 +191,29 @@ class ContainerRuntimeTest {
     var usage = lab.runtime().usage("limited");
     assertThat(usage.processes()).isEqualTo(1);
     assertThat(usage.memoryBytes()).isBetween(1L, 16L << 20);
+    assertThat(usage.links()).isNull();
+  }
+
+  @Test
+  void theUsageOfAContainerWithItsOwnNetworkHasItsTraffic() throws Exception {
+    var namespace = Namespace.create(lab.directory.resolve("linked"));
+    try {
+      var network = new Provisions.Network(namespace.file(), List.of(), List.of());
+      lab.run(ContainerLab.task("linked", lab.image, "sleep", "1000"), Provisions.of(network));
+      var script =
+          """
+          ip link add eth0 up type veth peer name far; ip link set far up
+          ip address add 10.9.9.1/24 dev eth0; echo >/dev/udp/10.9.9.2/9
+          """;
+      var sender =
+          new ProcessBuilder("nsenter", "--net=" + namespace.file(), "bash", "-ec", script);
+      assertThat(sender.start().waitFor()).isZero();
+      ContainerLab.await(
+          () -> requireNonNull(lab.runtime().usage("linked").links()).sentBytes() > 0);
+    } finally {
+      lab.runtime().remove("linked");
+      namespace.delete();
+    }
   }
 
   @Test

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.MethodOrderer;
@@ -171,7 +172,7 @@ final class LeaderChangeStoryTest {
   }
 
   /// The measured steps of the last hour, by their time.
-  private TreeMap<Instant, Double> memoryHistory() throws Exception {
+  private NavigableMap<Instant, Double> memoryHistory() throws Exception {
     var history = JsonParser.parseString(cli().ok(words("usage --service web --format json")));
     var time = Instant.parse(Json.text(history, "Start"));
     var measured = new TreeMap<Instant, Double>();

@@ -11,6 +11,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /// A daemon that measures nothing, and keeps its audit log in memory.
 final class FakeMonitor implements Monitor {
   final List<AuditRecord> records = new CopyOnWriteArrayList<>();
+  volatile List<Monitor.Check> readiness = List.of();
   volatile LabPulse pulse = LabPulse.getDefaultInstance();
 
   @Override
@@ -45,6 +46,6 @@ final class FakeMonitor implements Monitor {
 
   @Override
   public List<Monitor.Check> readiness() {
-    return List.of();
+    return readiness;
   }
 }

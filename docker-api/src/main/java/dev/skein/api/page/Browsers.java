@@ -115,6 +115,11 @@ final class Browsers {
     var lab = new LabTab(session, node, sessions.monitor(), clock, api);
     var admin = lab.admin();
     if (admin == null) {
+      // The check of the session would wait for an election, and the page would hear nothing.
+      var problem = watches.raftProblem();
+      if (problem != null) {
+        throw ApiException.unavailable(problem);
+      }
       var principal = authenticate(session);
       try (var _ =
           sessions.logins().watch(principal, end -> socket.close(code(end), end.reason()))) {

@@ -90,10 +90,11 @@ final class Watches {
     }
   }
 
-  private @Nullable String raftProblem() {
+  /// Null while this manager hears a leader.
+  @Nullable String raftProblem() {
     for (var check : readiness.get()) {
-      if (check.name().equals("raft")) {
-        return check.problem();
+      if (check.name().equals("raft") && check.problem() != null) {
+        return check.problem() + "; run \"skein doctor\" on it";
       }
     }
     return null;
@@ -109,11 +110,11 @@ final class Watches {
         watch.refresh();
       }
       watch.isWanted |= leaderChanged && watch.hasStatus(503);
-      if (watch.isCalling) {
+      if (watch.isWaiting) {
         if (noLeader != null && now - watch.calledAt >= ELECTION_MS && !watch.hasStatus(503)) {
           watch.publish(Answer.of(Response.error(503, noLeader)));
         }
-      } else if (watch.isDue(now)) {
+      } else if (!watch.isCalling && watch.isDue(now)) {
         watch.start(now);
       }
     }
@@ -130,6 +131,9 @@ final class Watches {
     private boolean isWanted = true;
     private boolean isCalling;
     private long calledAt;
+
+    /// Ends before the answer is published, so that no refusal can replace that.
+    private boolean isWaiting;
 
     private Watch(Topic topic, Supplier<Response> call) {
       this.topic = topic;
@@ -169,16 +173,22 @@ final class Watches {
       var isPaced = isWanted && latest() != null;
       isWanted = false;
       isCalling = true;
+      isWaiting = true;
       calledAt = now;
       Thread.ofVirtual().name("page-watch").start(() -> ask(isPaced));
     }
 
     private void ask(boolean isPaced) {
       try {
-        publish(Answer.of(call.get()));
+        var response = call.get();
+        synchronized (Watches.this) {
+          isWaiting = false;
+        }
+        publish(Answer.of(response));
       } finally {
         synchronized (Watches.this) {
           isCalling = false;
+          isWaiting = false;
           if (isPaced) {
             pace.spent(calledAt, millis.getAsLong());
           }

@@ -61,7 +61,8 @@ class WatchesTest {
     var watch = join("shop", elected::join);
     millis.set(1_000);
     news.acquire();
-    assertThat(answer(watch)).isEqualTo(Answer.of(Response.error(503, "no leader")));
+    assertThat(answer(watch).status()).isEqualTo(503);
+    assertThat(answer(watch).body().toString()).contains("no leader", "skein doctor");
 
     elected.complete(new Response.Empty(200));
     news.acquire();

@@ -453,7 +453,7 @@ public final class EngineClient implements Closeable {
     if (endpoint instanceof Endpoint.Unix) {
       if (login != null && login.token().addresses().isEmpty() && !isDenied(e)) {
         return "The token names no manager, because it was made while no API port was open: set"
-                   + " SKEIN_HOST=tcp://MANAGER:PORT.";
+            + " SKEIN_HOST=tcp://MANAGER:PORT.";
       }
       return isDenied(e)
           ? "You may not use this socket: run as its owner or as root."

@@ -232,7 +232,7 @@ final class HttpConnection implements Closeable {
                 + (token == null
                     ? ""
                     : ": the manager has stopped, or your token or your rights have ended (see"
-                          + " 'skein user whoami')"));
+                        + " 'skein user whoami')"));
       }
       if (c == '\n') {
         int end = line.length();

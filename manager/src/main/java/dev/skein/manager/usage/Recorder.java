@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /// Averages samples into the finest steps, and those into the coarser ones. Lives for one
@@ -57,7 +58,7 @@ final class Recorder {
   private static long[] liveKeys(ClusterState state) {
     var services = state.services().values().stream().map(Service::getId);
     var nodes = state.nodes().values().stream().map(Node::getId);
-    var cluster = Stream.ofNullable(state.cluster()).map(Cluster::getId);
+    var cluster = Optional.ofNullable(state.cluster()).map(Cluster::getId).stream();
     return Row.keys(Stream.concat(cluster, Stream.concat(services, nodes)));
   }
 

@@ -71,9 +71,12 @@ public final class TokenAdmission {
   /// Makes a link for the caller, or for a named user.
   public record CreateLink(String user, Principal caller, Credential credential, Instant now)
       implements Mutation.WithRules {
+    /// Without a token, the link has no user, and so is an admin's.
     @Override
     public UserRole role() {
-      return isOwn() ? UserRole.USER_ROLE_VIEWER : UserRole.USER_ROLE_ADMIN;
+      return isOwn() && !caller.getTokenId().isEmpty()
+          ? UserRole.USER_ROLE_VIEWER
+          : UserRole.USER_ROLE_ADMIN;
     }
 
     private boolean isOwn() {

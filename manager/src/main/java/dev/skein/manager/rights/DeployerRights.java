@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.Defaults;
 import dev.skein.model.FileReference;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskStates;
@@ -23,6 +24,7 @@ import dev.skein.state.Tenant;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Decides whether a deployer may make some changes. It judges the objects as they would be stored,
@@ -186,7 +188,24 @@ public final class DeployerRights {
     spec.getTaskTemplateBuilder().setForceUpdate(was.getSpec().getTaskTemplate().getForceUpdate());
     return was.getPromotedVersion() == is.getPromotedVersion()
         && !TaskContent.isNewRevision(was.getSpec(), spec.build())
-        && rest(was.getSpec()).equals(rest(is.getSpec()));
+        && rest(was.getSpec()).equals(rest(is.getSpec()))
+        && besideTasks(was.getSpec()).equals(besideTasks(is.getSpec()));
+  }
+
+  /// The settings of the template and the endpoint whose change replaces no task.
+  private static List<?> besideTasks(ServiceSpec spec) {
+    var task = spec.getTaskTemplate();
+    var restart = task.getRestartPolicy();
+    return List.of(
+        Defaults.restartCondition(restart),
+        Defaults.restartDelay(restart),
+        restart.getMaxAttempts(),
+        restart.getWindow(),
+        restart.getMaxDelay(),
+        spec.getEndpointSpec().getPortsList().stream()
+            .filter(port -> port.getOptions().getSerializedSize() > 0)
+            .map(port -> List.of(port.getPublishedPort(), port.getTargetPort(), port.getOptions()))
+            .collect(Collectors.toSet()));
   }
 
   private static ServiceSpec rest(ServiceSpec spec) {

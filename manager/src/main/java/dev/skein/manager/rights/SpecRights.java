@@ -69,7 +69,12 @@ final class SpecRights {
     for (var file : FileReference.of(task)) {
       var kind = Kinds.of(file);
       var version = state.objects(kind).get(file.id());
-      checkFile(kind, file.name(), version != null ? version : state.byName(kind, file.name()));
+      var latest = state.byName(kind, file.name());
+      checkFile(kind, file.name(), version != null ? version : latest);
+      if (latest != null) {
+        // A rotation leads from any version to the next one.
+        checkFile(kind, file.name(), latest);
+      }
     }
     for (var route : spec.getRoutesList()) {
       for (var name : List.of(route.getCertificateSecret(), route.getBasicAuthSecret())) {
@@ -137,7 +142,8 @@ final class SpecRights {
   /// that mounts it, and no placeholder may complete the name of another stack.
   private boolean isOwnVolume(String source) {
     var name = source.replace("{{.Service.Name}}", spec.getName());
-    var start = name.contains("{{") ? name.substring(0, name.indexOf("{{")) : name;
+    // A placeholder can trim the white space before it.
+    var start = name.split("[^\\w.-]", 2)[0];
     var others = tenant.knownStacks().stream().filter(each -> !tenant.hasStack(each)).toList();
     if (!start.equals(name)
         && others.stream()

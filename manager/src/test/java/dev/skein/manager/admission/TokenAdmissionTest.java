@@ -177,6 +177,14 @@ final class TokenAdmissionTest {
     requireRefused(deployer().addShares(port.clearKind()), "needs a kind");
   }
 
+  @Test
+  void onlyAnAdminGetsALinkWithoutShowingAToken() {
+    var viewer = Principal.newBuilder().setUser("alice").setRole(UserRole.USER_ROLE_VIEWER).build();
+    assertThatThrownBy(
+            () -> commit(viewer, new TokenAdmission.CreateLink("", viewer, credential(), NOW)))
+        .hasMessageContaining("needs the role admin");
+  }
+
   private void requireRefused(UserSpec.Builder spec, String cause) {
     assertThatThrownBy(() -> commit(Principals.LEADER, create(spec))).hasMessageContaining(cause);
   }

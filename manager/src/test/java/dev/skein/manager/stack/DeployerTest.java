@@ -10,6 +10,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.ImageAdmission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Stacks;
+import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
@@ -27,6 +28,7 @@ import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RemoveObjectRequest;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.UpdateObjectRequest;
@@ -482,5 +484,52 @@ class DeployerTest extends StackWorld {
     assertThat(
             denied(() -> createByHand(of("blog_web", inContainer("image: 'ghcr.io/acme/shop:1'")))))
         .contains("login of others");
+  }
+
+  @Test
+  void whatReplacesNoTaskOfAServiceWithPrivilegesIsNoScalingEither() throws Throwable {
+    var port =
+        "endpoint_spec { ports { target_port: 80 published_port: 8080 options { max_connections: 5"
+            + " } } }";
+    asAdmin(() -> createByHand(of("shop_agent", inContainer(BIND) + port)));
+
+    denied(
+        () ->
+            update(
+                "shop_agent",
+                spec -> spec.getEndpointSpecBuilder().getPortsBuilder(0).clearOptions()));
+    denied(
+        () ->
+            update(
+                "shop_agent",
+                spec -> spec.getTaskTemplateBuilder().getRestartPolicyBuilder().setMaxAttempts(1)));
+    // Docker's client writes the default out.
+    update(
+        "shop_agent",
+        spec ->
+            spec.getTaskTemplateBuilder()
+                .getRestartPolicyBuilder()
+                .setCondition(RestartCondition.RESTART_CONDITION_ANY));
+  }
+
+  @Test
+  void aPlaceholderThatTrimsSpacesCompletesNoNameOfAnotherStack() throws Throwable {
+    asAdmin(() -> createByHand(of("shop_db_main", "")));
+    var mount = "mounts { type: MOUNT_TYPE_VOLUME source: 'shop_ {{- `db_data`}}' target: '/d' }";
+    var spec = of("shop_web", inContainer(mount));
+
+    assertThat(TaskTemplates.sampleMounts(spec.build()).getFirst().getSource())
+        .isEqualTo("shop_db_data");
+    denied(() -> createByHand(spec));
+  }
+
+  /// The next rotation would give its users the present data.
+  @Test
+  void aFormerVersionOfASecretHasLeftTheStackWithIt() throws Throwable {
+    create(secret("shop_key", "shop", "x"));
+    var former = mounting("shop_key");
+    asAdmin(() -> rotate("shop_key", "blog"));
+
+    denied(() -> createByHand(of("shop_web", former)));
   }
 }

@@ -92,6 +92,11 @@ final class NodeRequests implements LocalNode {
     return node.apiPort().url();
   }
 
+  @Override
+  public String apiProblem() {
+    return node.apiPort().problem();
+  }
+
   private @Nullable ClusterStore store() {
     var present = node.member();
     var manager = present == null ? null : present.manager().running();

@@ -59,6 +59,11 @@ public interface LocalNode {
     return null;
   }
 
+  /// Why this manager could not open the cluster's API port; otherwise empty.
+  default String apiProblem() {
+    return "";
+  }
+
   /// This node's blobs of the cluster's images. Only a member may write to it.
   BlobStore blobs();
 

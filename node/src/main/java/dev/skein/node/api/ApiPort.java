@@ -33,7 +33,7 @@ public final class ApiPort {
   private @Nullable ClusterStore watched;
   private @Nullable InetSocketAddress address;
   private @Nullable HttpServer server;
-  private String problem = "";
+  private volatile String problem = "";
 
   /// @param changed told when [#follow] is due; must not block
   public ApiPort(String hostname, Runnable changed) {
@@ -47,6 +47,11 @@ public final class ApiPort {
 
   public @Nullable String url() {
     return url;
+  }
+
+  /// Why the port is closed although the cluster has one; otherwise empty.
+  public String problem() {
+    return problem;
   }
 
   /// Opens, moves or closes the port, and renews its certificate. Call it every few seconds.
@@ -64,6 +69,7 @@ public final class ApiPort {
     }
     // The leader creates the authority right after the setting.
     if (wanted.getPort() == 0 || !Objects.requireNonNull(state.cluster()).hasRouteAuthority()) {
+      problem = "";
       return;
     }
     try {
@@ -120,6 +126,7 @@ public final class ApiPort {
     try (var _ = watch) {
       watch = null;
       watched = null;
+      problem = "";
       stopListening();
     }
   }

@@ -70,9 +70,16 @@ public final class Doctor implements NodeSupport {
       var isManager = parts != null && parts.manager() != null;
       return isManager ? report.build() : report.setAudit(audit(request.getAudit())).build();
     }
-    return request.getFiles()
-        ? report.addAllFiles(files.collect(parts == null ? null : parts.worker())).build()
-        : report.addAllFindings(checks.examine(node.info(), parts)).build();
+    if (request.getFiles()) {
+      return report.addAllFiles(files.collect(parts == null ? null : parts.worker())).build();
+    }
+    report.addAllFindings(checks.examine(node.info(), parts));
+    var problem = node.apiProblem();
+    if (!problem.isEmpty()) {
+      var advice = ". Free the port, or run \"skein swarm update --api-port\" with another one.";
+      report.addFindings(Findings.failure("API port", problem + advice));
+    }
+    return report.build();
   }
 
   private AuditRecords audit(AuditQuery query) {

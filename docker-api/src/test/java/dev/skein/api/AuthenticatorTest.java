@@ -196,6 +196,19 @@ final class AuthenticatorTest {
     assertThat(refusal(token.text(), ADDRESS)).hasMessageContaining("ask a manager");
   }
 
+  @Test
+  void noTokenIsAcceptedUnderALeaderThatKnowsNone() throws Exception {
+    var token = token();
+    follower.replica = store.state();
+    stop();
+    var name = InProcessServerBuilder.generateName();
+    leader = InProcessServerBuilder.forName(name).build().start();
+    channel = InProcessChannelBuilder.forName(name).build();
+    logins = new Authenticator(follower, channel, monitor, () -> now);
+
+    assertThat(refusal(token.text(), ADDRESS).httpStatus()).isEqualTo(503);
+  }
+
   /// Ends when its listener is told.
   private CompletableFuture<End> stream(Credential token) throws InterruptedException {
     var end = new CompletableFuture<End>();

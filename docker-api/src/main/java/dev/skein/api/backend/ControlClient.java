@@ -18,10 +18,12 @@ import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import io.grpc.stub.AbstractStub;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /// Calls the control API: only on a manager, and with a deadline except for streams. Blocks the
 /// request's virtual thread. Thread-safe.
@@ -44,6 +46,14 @@ public final class ControlClient {
   public ControlBlockingV2Stub call() {
     requireManager();
     return stub.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /// As [#call()], for another service of the leader.
+  public <S extends AbstractStub<S>> S call(Function<Channel, S> service) {
+    requireManager();
+    return service
+        .apply(stub.getChannel())
+        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /// For one call that lasts as long as the client listens.
@@ -69,25 +79,19 @@ public final class ControlClient {
     }
   }
 
-  /// As [#call], for upgrades.
+  /// As [#call()], for upgrades.
   public UpgradesGrpc.UpgradesBlockingV2Stub upgrades() {
-    requireManager();
-    return UpgradesGrpc.newBlockingV2Stub(stub.getChannel())
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return call(UpgradesGrpc::newBlockingV2Stub);
   }
 
-  /// As [#call], for the records of images.
+  /// As [#call()], for the records of images.
   public ImageRecordsGrpc.ImageRecordsBlockingV2Stub images() {
-    requireManager();
-    return ImageRecordsGrpc.newBlockingV2Stub(stub.getChannel())
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return call(ImageRecordsGrpc::newBlockingV2Stub);
   }
 
-  /// As [#call], for the history of usage.
+  /// As [#call()], for the history of usage.
   public UsageRecordsGrpc.UsageRecordsBlockingV2Stub usage() {
-    requireManager();
-    return UsageRecordsGrpc.newBlockingV2Stub(stub.getChannel())
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return call(UsageRecordsGrpc::newBlockingV2Stub);
   }
 
   /// One object by its id, name or unique prefix.

@@ -7,9 +7,11 @@ import io.netty.channel.epoll.EpollDomainSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.AttributeKey;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.Objects;
 
 /// The other end of a connection, as the kernel or its certificate names it. Nothing in a request
@@ -46,6 +48,12 @@ public record Client(String user, String from, Trust trust) {
   /// Closes the connection of the request that this thread answers. Any thread may run it.
   public static Runnable hangUp() {
     return HANG_UP.get();
+  }
+
+  /// What limits count as one client: an IPv6 client has a whole /64.
+  public static String network(InetAddress address) {
+    var bytes = address.getAddress();
+    return HexFormat.of().formatHex(bytes, 0, Math.min(bytes.length, 8));
   }
 
   /// The current context with this client.

@@ -62,7 +62,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   private final HttpServer server;
   private final RequestDeadline deadline;
   private final Deque<HttpObject> backlog = new ArrayDeque<>();
-  private final ByteArrayOutputStream body = new ByteArrayOutputStream();
+  private ByteArrayOutputStream body = new ByteArrayOutputStream();
   private long reservedBytes;
   private @Nullable HttpRequest head;
   private @Nullable Exchange exchange;
@@ -86,7 +86,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       return;
     }
     backlog.add(part);
-    if (backlog.size() >= MAX_BACKLOG) {
+    if (backlog.size() >= MAX_BACKLOG || Strangers.has(ctx.channel())) {
       ctx.channel().config().setAutoRead(false);
     }
   }
@@ -121,6 +121,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
 
   private void receiveHead(ChannelHandlerContext ctx, HttpRequest request) {
     head = request;
+    Strangers.mark(ctx.channel(), server.isFromStranger(request));
     if (request.protocolVersion().majorVersion() != 1) {
       refuse(
           ctx,
@@ -170,6 +171,19 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
       refuseTooLarge(ctx);
       return;
     }
+    // A new token may have reached this manager only since the head.
+    if (Strangers.has(ctx.channel()) && body.size() + bytes > Strangers.BODY_BYTES_MAX) {
+      Strangers.mark(ctx.channel(), server.isFromStranger(request));
+      if (Strangers.has(ctx.channel())) {
+        refuse(
+            ctx,
+            HttpResponseStatus.UNAUTHORIZED,
+            "the token is missing, unknown, revoked or expired: without one, a body may have "
+                + Strangers.BODY_BYTES_MAX
+                + " bytes");
+        return;
+      }
+    }
     if (bytes > 0) {
       if (!server.reserveBody(bytes)) {
         refuse(
@@ -208,7 +222,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     var answering =
         new Exchange(
             ctx.channel(), server, request, ByteString.copyFrom(body.toByteArray()), upload);
-    body.reset();
+    body = new ByteArrayOutputStream();
     exchange = answering;
     Thread.ofVirtual()
         .name("api-request")
@@ -305,6 +319,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     switch (cause) {
       // The client's fault: a reset, or a refused TLS handshake.
       case IOException e -> LOG.debug("connection lost: {}", e.toString());
+      // Anybody could fill the log, and the message may quote a token that was sent without TLS.
+      case DecoderException _ when Strangers.has(ctx.channel()) -> LOG.debug("connection refused");
       case DecoderException e -> LOG.info("connection refused: {}", e.getMessage());
       default -> LOG.error("a connection failed unexpectedly", cause);
     }
@@ -340,7 +356,7 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     refused = true;
     deadline.requestReceived();
     releaseBody();
-    body.reset();
+    body = new ByteArrayOutputStream();
     var json = ((Response.Json) Response.error(status.code(), message)).body() + "\n";
     var response =
         new DefaultFullHttpResponse(

@@ -24,6 +24,7 @@ import io.netty.channel.socket.nio.NioServerDomainSocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SniHandler;
@@ -44,6 +45,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,6 +67,7 @@ public final class HttpServer implements AutoCloseable {
 
   private final ApiLimits limits;
   private final Responder responder;
+  private final @Nullable Predicate<String> isValid;
   private final Map<String, String> headers;
   private final boolean epoll = Epoll.isAvailable();
   private final EventLoopGroup eventLoop =
@@ -76,6 +79,7 @@ public final class HttpServer implements AutoCloseable {
   private final List<Channel> listeners = new ArrayList<>();
   private final AtomicInteger connectionCount = new AtomicInteger();
   // Owned by the event loop.
+  private final Strangers strangers = new Strangers();
   private int refusals;
   private boolean warned;
   private final AtomicLong bodyBytes = new AtomicLong();
@@ -83,6 +87,17 @@ public final class HttpServer implements AutoCloseable {
 
   /// @param headers sent with every answer
   public HttpServer(ApiLimits limits, Responder responder, Map<String, String> headers) {
+    this(limits, responder, headers, null);
+  }
+
+  /// @param isValid judges an `Authorization` header without blocking; null unless clients without
+  ///     a valid one are [Strangers]
+  public HttpServer(
+      ApiLimits limits,
+      Responder responder,
+      Map<String, String> headers,
+      @Nullable Predicate<String> isValid) {
+    this.isValid = isValid;
     this.limits = limits;
     this.responder = responder;
     this.headers = Map.copyOf(headers);
@@ -189,13 +204,16 @@ public final class HttpServer implements AutoCloseable {
   }
 
   private void accept(Channel connection, @Nullable Mapping<String, SslContext> tls) {
-    if (connectionCount.get() >= limits.maxConnections()) {
+    if (connectionCount.get() >= limits.maxConnections() && !strangers.closeOne()) {
       refuse(connection, tls != null);
       return;
     }
     connectionCount.incrementAndGet();
     connection.closeFuture().addListener(ignored -> connectionCount.decrementAndGet());
     connections.add(connection);
+    if (isValid != null) {
+      strangers.add(connection);
+    }
     connection.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     var deadline = new RequestDeadline(limits);
     var pipeline = connection.pipeline();
@@ -271,6 +289,10 @@ public final class HttpServer implements AutoCloseable {
 
   private static void disconnect(Channel connection) {
     var _ = connection.close();
+  }
+
+  boolean isFromStranger(HttpRequest request) {
+    return isValid != null && !isValid.test(request.headers().get("Authorization", ""));
   }
 
   Responder responder() {

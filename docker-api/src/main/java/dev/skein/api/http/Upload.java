@@ -44,8 +44,18 @@ public final class Upload implements Response.Source {
         : head.method().equals(HttpMethod.POST) && (isImport || path.endsWith("/images/load"));
   }
 
-  /// The body of the request that this thread answers, which must be an upload.
+  /// Whether the request that this thread answers is an upload.
+  public static boolean isCurrent() {
+    return CURRENT.get() != null;
+  }
+
+  /// The body of the request that this thread answers.
+  ///
+  /// @throws ApiException 400 if it is no upload
   public static Response.Source current() {
+    if (!isCurrent()) {
+      throw ApiException.badRequest("an upload needs an HTTP request of its own");
+    }
     return CURRENT.get();
   }
 

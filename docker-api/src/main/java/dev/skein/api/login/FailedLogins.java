@@ -1,13 +1,12 @@
 package dev.skein.api.login;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.api.http.Client;
 import dev.skein.model.NumericAddress;
-import java.net.Inet6Address;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.Map;
 
 /// Limits the failed logins of each address within a minute. Thread-safe.
@@ -18,7 +17,6 @@ final class FailedLogins {
   static final int ADDRESSES_MAX = 4_096;
 
   private static final Duration WINDOW = Duration.ofMinutes(1);
-  private static final int IPV6_NETWORK_BYTES = 8;
 
   private final InstantSource clock;
   private final Map<String, Integer> failures = new HashMap<>();
@@ -41,19 +39,14 @@ final class FailedLogins {
     }
   }
 
-  /// One IPv6 client has a whole /64, and each client of the socket has another process id.
+  /// Each client of the socket has another process id.
   private String key(String address) {
     var now = clock.instant();
     if (failures.isEmpty() || since.until(now).abs().compareTo(WINDOW) >= 0) {
       since = now;
       failures.clear();
     }
-    var key =
-        switch (NumericAddress.parse(address.split("%", 2)[0]).orElse(null)) {
-          case null -> "socket";
-          case Inet6Address ip -> HexFormat.of().formatHex(ip.getAddress(), 0, IPV6_NETWORK_BYTES);
-          default -> address;
-        };
+    var key = NumericAddress.parse(address.split("%", 2)[0]).map(Client::network).orElse("socket");
     return failures.size() < ADDRESSES_MAX || failures.containsKey(key) ? key : "others";
   }
 }

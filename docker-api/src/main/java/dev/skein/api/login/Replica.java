@@ -6,6 +6,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.Failures;
 import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -86,9 +87,11 @@ final class Replica {
       var stub = TokensGrpc.newBlockingV2Stub(leader).withDeadline(deadline);
       index = stub.getIndex(Empty.getDefaultInstance()).getIndex();
     } catch (StatusException e) {
-      // A cluster with an older leader has no tokens.
+      // An older leader would take every caller for an admin, but its cluster has no tokens.
       var isOlder = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return isOlder ? null : Failures.message(e.getStatus());
+      return isOlder && state().objects(Kinds.TOKEN).size() == 0
+          ? null
+          : Failures.message(e.getStatus());
     }
     var changed = new Semaphore(0);
     try (var _ = state().index() < index ? node.watchReplica(changed::release) : null) {

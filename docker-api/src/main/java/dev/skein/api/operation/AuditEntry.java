@@ -73,6 +73,7 @@ final class AuditEntry {
     record.setUser(client.user()).setFrom(client.from()).setAction(action);
     target(request.query("name"));
     target(request.query("fromImage"));
+    target(action.equals("dashboard.link") ? request.query("user") : null);
     request.parameters().values().forEach(this::target);
     for (var option : OPTIONS) {
       if (request.flag(option)) {

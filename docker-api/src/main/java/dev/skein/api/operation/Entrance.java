@@ -9,6 +9,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.http.Upload;
 import dev.skein.api.login.Authenticator;
+import dev.skein.model.LetterCase;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TokenKind;
@@ -38,7 +39,7 @@ public record Entrance(LocalNode node, Authenticator logins) {
     var principal = given != null ? given : identify(route);
     var context = Context.current().withValue(Principals.CURRENT, principal);
     var isWatched = given == null && !principal.getTokenId().isEmpty();
-    var isUpload = Upload.current() != null;
+    var isUpload = Upload.isCurrent();
     // A whole answer arrives even if the request has revoked its own token.
     var response = call(context, isWatched && isUpload, () -> route.handler().handle(http));
     return within(context, isWatched, response);
@@ -50,7 +51,7 @@ public record Entrance(LocalNode node, Authenticator logins) {
       return Principals.NOBODY;
     }
     var token = Authenticator.bearer(Head.current().header("Authorization"));
-    if (token != null) {
+    if (token != null && (client.trust() != Client.Trust.ADMIN || isMeantForSkein(token))) {
       return logins.authenticate(token, TokenKind.TOKEN_KIND_API, client.from());
     }
     if (client.trust() != Client.Trust.ADMIN) {
@@ -63,6 +64,11 @@ public record Entrance(LocalNode node, Authenticator logins) {
         .setUser(user.substring(0, Math.min(user.length(), USER_CHARS_MAX)))
         .setRole(node.roleOf(user))
         .build();
+  }
+
+  /// A proxy in front of the socket may pass on a token of its own.
+  private static boolean isMeantForSkein(String token) {
+    return token.isEmpty() || LetterCase.lower(token).contains("skein");
   }
 
   /// A stream is written after its handler has returned, and so needs the context again.

@@ -5,6 +5,7 @@ import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Responder;
+import dev.skein.api.login.Authenticator;
 import dev.skein.api.login.Sessions;
 import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.TokenKind;
@@ -42,6 +43,7 @@ public final class Dashboard implements Closeable {
   private final ApiConfig config;
   private final LocalNode node;
   private final Responder api;
+  private final Authenticator logins;
   private final Map<String, String> headers = new HashMap<>(GUARDS);
   private final PageFiles files = new PageFiles("/dev/skein/dashboard/");
   private final Browsers browsers;
@@ -63,6 +65,7 @@ public final class Dashboard implements Closeable {
     this.config = config;
     this.node = node;
     this.api = api;
+    logins = sessions.logins();
     headers.putAll(apiHeaders);
     var watches =
         new Watches(
@@ -82,7 +85,8 @@ public final class Dashboard implements Closeable {
 
   /// @param isOwnName whether a host, in lower case and without port or brackets, names it
   private HttpServer server(Predicate<String> isOwnName) {
-    return new HttpServer(config.limits(), new Site(isOwnName, files, browsers, api), headers);
+    var site = new Site(isOwnName, files, browsers, api);
+    return new HttpServer(config.limits(), site, headers, logins::isValid);
   }
 
   /// Where a browser finds the page.

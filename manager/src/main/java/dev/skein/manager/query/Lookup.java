@@ -61,10 +61,6 @@ public final class Lookup {
     return object(sight, Kinds.TASK, ref);
   }
 
-  public static Task task(ClusterState state, String ref) throws Rejection {
-    return task(Sight.all(state), ref);
-  }
-
   /// Includes the predefined networks, and ignores those that are being removed.
   public static Network network(Sight sight, String ref) throws Rejection {
     var found = NetworkCatalog.matching(sight.state(), ref);

@@ -89,7 +89,7 @@ record ImageArchiveRoutes(LocalNode node, ClusterImages cluster) {
   /// `POST /images/create?fromSrc=-`
   Response.Body importFiles(ApiRequest<?> request)
       throws IOException, StatusException, InterruptedException {
-    if (!"-".equals(request.query("fromSrc")) || Upload.current() == null) {
+    if (!"-".equals(request.query("fromSrc")) || !Upload.isCurrent()) {
       throw badRequest("Skein imports from no URL: download the file, and import that");
     }
     var tags =

@@ -30,16 +30,13 @@ public record DashboardRoutes(ControlClient client, Page page) {
   }
 
   private DashboardLink link(ApiRequest<?> request) throws StatusException {
-    var call = client.call();
+    var leader = client.call(TokensGrpc::newBlockingV2Stub);
     var url = page.url(request.flag("loopback"));
     var wanted =
         CreateTokenRequest.newBuilder()
             .setKind(TokenKind.TOKEN_KIND_LINK)
             .setUser(Objects.requireNonNullElse(request.query("user"), ""));
-    var link =
-        TokensGrpc.newBlockingV2Stub(call.getChannel())
-            .withDeadline(call.getCallOptions().getDeadline())
-            .create(wanted.build());
+    var link = leader.create(wanted.build());
     request.answerAt(link.getIndex());
     return DashboardLink.newBuilder()
         .setUrl(url + "/#code=" + link.getToken())

@@ -49,8 +49,6 @@ public record TokenRoutes(ControlClient control) {
   }
 
   private TokensGrpc.TokensBlockingV2Stub leader() {
-    var call = control.call();
-    return TokensGrpc.newBlockingV2Stub(call.getChannel())
-        .withDeadline(call.getCallOptions().getDeadline());
+    return control.call(TokensGrpc::newBlockingV2Stub);
   }
 }

@@ -111,9 +111,7 @@ public record ViewRoutes(ControlClient control) {
   }
 
   private ViewsBlockingV2Stub leader() {
-    var call = control.call();
-    return ViewsGrpc.newBlockingV2Stub(call.getChannel())
-        .withDeadline(call.getCallOptions().getDeadline());
+    return control.call(ViewsGrpc::newBlockingV2Stub);
   }
 
   private static ViewQuery query(ApiRequest<?> request, Declaration.Signature declared) {

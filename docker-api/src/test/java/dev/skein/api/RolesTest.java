@@ -106,6 +106,8 @@ class RolesTest {
       image.commit        | 403 403     200/403 200 | | {"Digest": "$OURS", "Tags": ["$S-web:2"]}
       image.commit        | 403 403     200/403 200 | | {"Digest": "$IMAGE", "Tags": ["shop-web:3"]}
       service.exec        | 403 403     201     201 | $S_web | {"Cmd": ["sh"]}
+      container.inspect   | 403 403     200/404 503 | $TASK
+      container.exec      | 403 403     201     503 | $TASK | {"Cmd": ["sh"]}
       exec.start          | 403 403     400/404 400 | $EXEC | {"Detach": true}
       exec.inspect        | 403 403     200/404 200 | $SHOP_EXEC
       exec.start          | 403 403     400/404 400 | $SHOP_EXEC | {"Detach": true}
@@ -133,7 +135,7 @@ class RolesTest {
   private static final String FOR_ADMINS =
       """
       audit.list build.prune container.archive container.attach container.copy-out container.create
-      container.exec container.inspect container.kill container.list container.logs container.prune
+      container.kill container.list container.logs container.prune
       container.remove container.rename container.resize container.restart container.start
       container.stats container.stop container.top container.update container.wait image.collect
       image.create image.inspect image.load image.prune image.remove image.save image.save-one

@@ -1,5 +1,6 @@
 package dev.skein.api.route.container;
 
+import static dev.skein.api.operation.Access.DEPLOY;
 import static dev.skein.api.backend.LocalContainers.ref;
 import static dev.skein.api.operation.Access.ADMIN;
 import static dev.skein.api.operation.Operation.operation;
@@ -69,7 +70,7 @@ public record ContainerRoutes(
             .answers(Reply.created(CreatedContainer.class), this::create),
         operation("POST /containers/prune?filters", "container.prune", ADMIN)
             .answers(PrunedContainers.class, this::prune),
-        operation("GET /containers/{id}/json", "container.inspect", ADMIN)
+        operation("GET /containers/{id}/json", "container.inspect", DEPLOY)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES)
             .answers(Reply.view(ContainerInfo.class), this::inspect),
         operation("GET /containers/{id}/logs" + LogStream.OPTIONS, "container.logs", ADMIN)
@@ -116,6 +117,9 @@ public record ContainerRoutes(
   }
 
   private Response inspect(ApiRequest<?> request) throws StatusException {
+    if (!ADMIN.isGranted()) {
+      return Response.json(tasks.asContainer(request));
+    }
     var json = ProtoJson.toJson(containers.inspect(request.parameter("id")));
     tasks.addTask(request, json);
     return Response.json(json);

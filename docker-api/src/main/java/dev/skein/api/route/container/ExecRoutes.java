@@ -35,7 +35,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// `/exec` and `/containers/{id}/attach`. An exec is made for a container of this node, or below
-/// `/skein/` for a task anywhere; both are then started, resized and inspected alike.
+/// `/skein/` for a task anywhere; both are then started, resized and inspected alike. A deployer's
+/// exec always goes through the leader, which decides.
 public final class ExecRoutes {
   /// Execs that are remembered. The oldest that doesn't run makes room.
   private static final int EXECS_MAX = 512;
@@ -60,12 +61,12 @@ public final class ExecRoutes {
 
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("POST /containers/{id}/exec", "container.exec", ADMIN)
+        operation("POST /containers/{id}/exec", "container.exec", DEPLOY)
             .takes(ExecConfig.class, ExecRoutes::read)
-            .answers(Reply.created(CreatedExec.class), this::createHere),
+            .answers(Reply.created(CreatedExec.class), request -> ADMIN.isGranted() ? createHere(request) : createAnywhere(request, false)),
         operation("POST /skein/v1/services/{id}/exec", "service.exec", DEPLOY)
             .takes(ExecConfig.class, ExecRoutes::read)
-            .answers(Reply.created(CreatedExec.class), this::createAnywhere),
+            .answers(Reply.created(CreatedExec.class), request -> createAnywhere(request, true)),
         operation("POST /exec/{id}/start", "exec.start", DEPLOY)
             .takes(ExecStart.class, ExecRoutes::readStart)
             .audited(Audit.about(this::started))
@@ -93,14 +94,14 @@ public final class ExecRoutes {
     return created(here(run(container.getId(), checked(request.body())).build()));
   }
 
-  private CreatedExec createAnywhere(ApiRequest<ExecConfig> request) {
+  private CreatedExec createAnywhere(ApiRequest<ExecConfig> request, boolean framesTerminal) {
     control.requireManager();
     var run = run(request.parameter("id"), checked(request.body())).build();
-    return created(new ExecStream(ExecGrpc.newBlockingV2Stub(leader), run, true));
+    return created(new ExecStream(ExecGrpc.newBlockingV2Stub(leader), run, true, framesTerminal));
   }
 
   private ExecStream here(ExecRun run) {
-    return new ExecStream(ExecGrpc.newBlockingV2Stub(node.requireLocal()), run, false);
+    return new ExecStream(ExecGrpc.newBlockingV2Stub(node.requireLocal()), run, false, false);
   }
 
   private ExecRun.Builder run(String target, ExecConfig config) {

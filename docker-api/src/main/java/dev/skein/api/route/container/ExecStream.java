@@ -46,16 +46,19 @@ final class ExecStream {
   private final ExecBlockingV2Stub stub;
   private final ExecRun run;
   private final boolean relayed;
+  private final boolean framesTerminal;
   private final String creator = Principals.CURRENT.get().getUser();
   private final AtomicBoolean begun = new AtomicBoolean();
   private final CountDownLatch launched = new CountDownLatch(1);
   private volatile @Nullable Integer exitCode;
 
-  /// @param relayed whether it goes through the leader; then a terminal's output has frames too
-  ExecStream(ExecBlockingV2Stub stub, ExecRun run, boolean relayed) {
+  /// @param relayed whether it goes through the leader
+  /// @param framesTerminal whether a terminal's output has frames too, unlike in Docker's API
+  ExecStream(ExecBlockingV2Stub stub, ExecRun run, boolean relayed, boolean framesTerminal) {
     this.stub = stub;
     this.run = run;
     this.relayed = relayed;
+ this.framesTerminal = framesTerminal;
   }
 
   ExecRun run() {
@@ -208,7 +211,7 @@ final class ExecStream {
   }
 
   private boolean isFramed() {
-    return relayed || !run.getConfig().getTty();
+    return framesTerminal || !run.getConfig().getTty();
   }
 
   private byte[] packed(byte stream, ByteString bytes) {

@@ -97,4 +97,14 @@ public record TaskRoutes(ControlClient control, LocalNode node) {
       LOG.debug("container {} is shown without its task: {}", id, e.getStatus());
     }
   }
+
+
+  /// What a deployer gets for a container, which `docker exec` inspects first: the task of that id,
+  /// on any node.
+  public JsonObject asContainer(ApiRequest<?> request) throws StatusException {
+    var found = control.get(ObjectKind.OBJECT_KIND_TASK, request.parameter("id"));
+    var json = view(request, found);
+    json.addProperty("Id", found.getObject().getTask().getId());
+    return json;
+  }
 }

@@ -33,7 +33,7 @@ class ExecStreamTest {
     var channel = InProcessChannelBuilder.forName(name).build();
     try {
       var stream =
-          new ExecStream(ExecGrpc.newBlockingV2Stub(channel), ExecRun.getDefaultInstance(), false);
+          new ExecStream(ExecGrpc.newBlockingV2Stub(channel), ExecRun.getDefaultInstance(), false, false);
       assertThatThrownBy(stream::startDetached).isInstanceOf(InterruptedException.class);
       assertThat(stream.isRunning()).isFalse();
       assertThat(cancelled.await(1, TimeUnit.MINUTES)).isTrue();

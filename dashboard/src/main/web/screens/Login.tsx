@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { connect } from "../api/connection";
 import { logIn } from "../api/session";
-import { sentence } from "../text/format";
+import { sentence, tokenIn } from "../text/format";
 import { Field } from "../ui/Action";
 import { Command, Notice } from "../ui/Page";
 import { Toast } from "../ui/Toast";
@@ -12,7 +12,7 @@ export function Login({ reason }: { reason: string }): VNode {
   const [failure, setFailure] = useState("");
   const submit = (event: Event): void => {
     event.preventDefault();
-    logIn(token).then(
+    logIn(tokenIn(token)).then(
       () => connect(),
       (error: Error) => setFailure(error.message),
     );

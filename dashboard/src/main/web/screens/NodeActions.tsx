@@ -142,7 +142,8 @@ export function LabelActions({ node, keys }: { node: Node; keys: string[] }): VN
 }
 
 function SetLabel({ node }: { node: Node }): VNode {
-  const [key, setKey] = useState("");
+  const [typed, setTyped] = useState("");
+  const key = typed.trim();
   const [value, setValue] = useState("");
   return (
     <Form
@@ -151,7 +152,12 @@ function SetLabel({ node }: { node: Node }): VNode {
       run={() => change(node, { AddLabels: { [key]: value } })}
       done={`Set the label ${key}.`}
     >
-      <Field label="Key" value={key} onChange={setKey} hint="A service's constraints refer to it as node.labels.KEY." />
+      <Field
+        label="Key"
+        value={typed}
+        onChange={setTyped}
+        hint="A service's constraints refer to it as node.labels.KEY."
+      />
       <Field label="Value" value={value} onChange={setValue} isOptional />
     </Form>
   );

@@ -14,6 +14,10 @@ const change = (service: Row, body: Partial<Schema["ServiceChange"]>) =>
 
 export function ServiceActions({ view, service }: { view: Schema["ServiceView"]; service: Row }): VNode {
   const { ID: id, Name } = service;
+  const promote = async () => {
+    const { Version } = await call("get", "/services/{id}", { id });
+    return call("post", "/skein/v1/services/{id}/promote", { id, version: Version?.Index });
+  };
   const remove = async () => {
     await call("delete", "/services/{id}", { id });
     location.hash = href(["services"]);
@@ -25,7 +29,7 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
         <Form
           title={`Promote the canary of ${Name}?`}
           command={command("service", "promote", Name)}
-          run={() => call("post", "/skein/v1/services/{id}/promote", { id })}
+          run={promote}
           done={`The update of ${Name} goes on.`}
         >
           <p>The update goes on to all other tasks.</p>

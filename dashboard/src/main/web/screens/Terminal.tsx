@@ -10,7 +10,7 @@ import { Empty, Loaded, Notice } from "../ui/Page";
 
 interface Run {
   task: string;
-  program: string;
+  words: string[];
 }
 
 export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode {
@@ -19,6 +19,7 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
   const named = useParam("task");
   const task = running.find(({ Name }) => Name === named) ?? running[0];
   const [program, setProgram] = useState("sh");
+  const words = program.trim().split(/\s+/);
   const [run, setRun] = useState<Run>();
   const [failure, setFailure] = useState("");
   const host = useRef<HTMLDivElement>(null);
@@ -28,13 +29,13 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
     const stop = new AbortController();
     setFailure("");
     import("../terminal/run")
-      .then(({ runInTerminal }) => runInTerminal(element, run.task, run.program, stop.signal))
+      .then(({ runInTerminal }) => runInTerminal(element, run.task, run.words, stop.signal))
       .catch((error: Error) => setFailure(error.message));
     return () => stop.abort();
   }, [run]);
   const open = (event: Event): void => {
     event.preventDefault();
-    if (task) setRun({ task: task.Name, program: program.trim() });
+    if (task) setRun({ task: task.Name, words });
   };
   return (
     <>
@@ -71,7 +72,7 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
         )}
         <div class="pages">
           <span>{run && "Shift+Tab leaves the terminal. The program ends when you leave this tab."}</span>
-          <code>{command("exec", "-it", task?.Name ?? service.Name, program.trim())}</code>
+          <code>{command("exec", "-it", task?.Name ?? service.Name, ...words)}</code>
         </div>
       </div>
     </>

@@ -9,7 +9,7 @@ import { redirectStyles } from "./styles";
 export async function runInTerminal(
   host: HTMLElement,
   task: string,
-  program: string,
+  words: string[],
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return;
@@ -34,7 +34,7 @@ export async function runInTerminal(
   const attached = { Tty: true, AttachStdin: true, AttachStdout: true, AttachStderr: true };
   const config = {
     ...attached,
-    Cmd: [program],
+    Cmd: words,
     Env: ["TERM=xterm-256color"],
     ConsoleSize: [terminal.rows, terminal.cols],
   };

@@ -52,3 +52,6 @@ export function command(...words: (string | number | false | undefined)[]): stri
     /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
   return ["skein", ...words.filter((word) => word !== false && word !== undefined).map(String)].map(quoted).join(" ");
 }
+
+/** The token or the link's code in a pasted text, without the quotes, variable or URL around it. */
+export const tokenIn = (text: string): string => /skein_[0-9a-z]{25}_[\w.-]+/.exec(text)?.[0] ?? text;

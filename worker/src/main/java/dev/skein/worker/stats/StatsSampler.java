@@ -25,6 +25,10 @@ public final class StatsSampler {
   /// Samples may take 1/20 of a CPU; expensive ones are taken less often.
   private static final long COST_SHARE = 20;
 
+  /// The leader drops a report after ten seconds, and a busy machine makes every sample look
+  /// costly.
+  private static final long PAUSE_NANOS_MAX = 6_000_000_000L;
+
   private static final double NANOS_PER_SECOND = 1e9;
 
   private final LongSupplier nanoTime;
@@ -59,7 +63,7 @@ public final class StatsSampler {
 
   /// The pause before the next sample.
   public long pauseNanos() {
-    return Math.max(PERIOD_NANOS, costNanos * COST_SHARE);
+    return Math.clamp(costNanos * COST_SHARE, PERIOD_NANOS, PAUSE_NANOS_MAX);
   }
 
   /// Takes a sample. Leaves out tasks that were not in the last one.

@@ -195,13 +195,16 @@ final class StatsSamplerTest {
   }
 
   @Test
-  void samplesThatTakeLongAreTakenLessOften() {
+  void samplesThatTakeLongAreTakenLessOftenButLeaveNoGap() {
     sampleAfter(2);
     assertThat(sampler.pauseNanos()).isEqualTo(StatsSampler.PERIOD_NANOS);
     task("a", TaskState.TASK_STATE_RUNNING, usage(0, 0, 0, 0));
-    readingTakesNanos = SECOND;
+    readingTakesNanos = SECOND / 5;
     sampleAfter(2);
-    assertThat(sampler.pauseNanos()).isEqualTo(20 * SECOND);
+    assertThat(sampler.pauseNanos()).isEqualTo(4 * SECOND);
+    readingTakesNanos = 2 * SECOND;
+    sampleAfter(4);
+    assertThat(sampler.pauseNanos()).isEqualTo(6 * SECOND);
     readingTakesNanos = 0;
     sampleAfter(20);
     assertThat(sampler.pauseNanos()).isEqualTo(StatsSampler.PERIOD_NANOS);

@@ -106,8 +106,8 @@ class RolesTest {
       image.commit        | 403 403     200/403 200 | | {"Digest": "$OURS", "Tags": ["$S-web:2"]}
       image.commit        | 403 403     200/403 200 | | {"Digest": "$IMAGE", "Tags": ["shop-web:3"]}
       service.exec        | 403 403     201     201 | $S_web | {"Cmd": ["sh"]}
-      container.inspect   | 403 403     200/404 503 | $TASK
-      container.exec      | 403 403     201     503 | $TASK | {"Cmd": ["sh"]}
+      container.inspect   | 403 403     200/404 404 | $TASK
+      container.exec      | 403 403     201     404 | $TASK | {"Cmd": ["sh"]}
       exec.start          | 403 403     400/404 400 | $EXEC | {"Detach": true}
       exec.inspect        | 403 403     200/404 200 | $SHOP_EXEC
       exec.start          | 403 403     400/404 400 | $SHOP_EXEC | {"Detach": true}

@@ -1,8 +1,8 @@
 package dev.skein.api.route.container;
 
-import static dev.skein.api.operation.Access.DEPLOY;
 import static dev.skein.api.backend.LocalContainers.ref;
 import static dev.skein.api.operation.Access.ADMIN;
+import static dev.skein.api.operation.Access.DEPLOY;
 import static dev.skein.api.operation.Operation.operation;
 import static java.util.Objects.requireNonNullElse;
 

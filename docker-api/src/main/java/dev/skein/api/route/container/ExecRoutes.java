@@ -63,7 +63,10 @@ public final class ExecRoutes {
     return List.of(
         operation("POST /containers/{id}/exec", "container.exec", DEPLOY)
             .takes(ExecConfig.class, ExecRoutes::read)
-            .answers(Reply.created(CreatedExec.class), request -> ADMIN.isGranted() ? createHere(request) : createAnywhere(request, false)),
+            .answers(
+                Reply.created(CreatedExec.class),
+                request ->
+                    ADMIN.isGranted() ? createHere(request) : createAnywhere(request, false)),
         operation("POST /skein/v1/services/{id}/exec", "service.exec", DEPLOY)
             .takes(ExecConfig.class, ExecRoutes::read)
             .answers(Reply.created(CreatedExec.class), request -> createAnywhere(request, true)),

@@ -58,7 +58,7 @@ final class ExecStream {
     this.stub = stub;
     this.run = run;
     this.relayed = relayed;
- this.framesTerminal = framesTerminal;
+    this.framesTerminal = framesTerminal;
   }
 
   ExecRun run() {
@@ -139,6 +139,10 @@ final class ExecStream {
 
   private void carry(
       BlockingClientCall<?, ExecOutput> call, Response.Source source, Response.Sink sink) {
+    if (relayed) {
+      // A terminal without frames can't be probed, and its token may be revoked.
+      Context.current().addListener(_ -> call.cancel("the client has gone", null), Runnable::run);
+    }
     var carrier = Context.current().fork().wrap(() -> carryInput(source, call));
     var input = Thread.ofVirtual().name("api-exec-input").start(carrier);
     try {

@@ -98,7 +98,6 @@ public record TaskRoutes(ControlClient control, LocalNode node) {
     }
   }
 
-
   /// What a deployer gets for a container, which `docker exec` inspects first: the task of that id,
   /// on any node.
   public JsonObject asContainer(ApiRequest<?> request) throws StatusException {

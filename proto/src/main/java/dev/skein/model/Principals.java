@@ -43,9 +43,13 @@ public final class Principals {
 
   /// The message for a principal that lacks the role.
   public static String denial(Principal principal, UserRole role) {
-    var name = LetterCase.lower(role.name().substring("USER_ROLE_".length()));
     return "permission denied: this needs the role %s, which %s does not have"
-        .formatted(name, principal.getUser());
+        .formatted(word(role), principal.getUser());
+  }
+
+  /// A role or a kind of share as users write it.
+  public static String word(Enum<?> value) {
+    return LetterCase.lower(value.name().substring(value.name().lastIndexOf('_') + 1));
   }
 
   /// The principal in the audit log: `uid=0`, or `user=alice token=ID`.

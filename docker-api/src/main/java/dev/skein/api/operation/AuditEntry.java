@@ -6,7 +6,7 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.SpecChanges;
 import dev.skein.model.Credential;
-import dev.skein.model.LetterCase;
+import dev.skein.model.Principals;
 import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
@@ -184,14 +184,10 @@ final class AuditEntry {
       }
       case UserSpec spec -> {
         named(spec.getName());
-        var role = spec.getRole().name();
-        detail("Role", LetterCase.lower(role.substring(role.lastIndexOf('_') + 1)));
+        detail("Role", Principals.word(spec.getRole()));
         detail("Stacks", String.join(",", spec.getStacksList()));
         for (var share : spec.getSharesList()) {
-          var kind = share.getKind().name();
-          detail(
-              "Share",
-              LetterCase.lower(kind.substring(kind.lastIndexOf('_') + 1)) + ":" + share.getName());
+          detail("Share", Principals.word(share.getKind()) + ":" + share.getName());
         }
       }
       case CreateTokenRequest token -> target(token.getUser());

@@ -1,7 +1,7 @@
 package dev.skein.manager.rights;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.LetterCase;
+import dev.skein.model.Principals;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.state.Tenant;
@@ -33,7 +33,7 @@ record Denials(Tenant tenant, String subject) {
   }
 
   Rejection unshared(ShareKind kind, String name, String reason) {
-    var word = LetterCase.lower(kind.name().substring("SHARE_KIND_".length()));
+    var word = Principals.word(kind);
     return of(
         "the %1$s %2$s %3$s; an admin can allow it with \"skein user update %4$s --share-add %1$s:%2$s\""
             .formatted(word, name, reason, tenant.principal().getUser()));

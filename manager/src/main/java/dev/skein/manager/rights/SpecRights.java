@@ -28,6 +28,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
 import dev.skein.state.Tenant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -141,11 +142,10 @@ final class SpecRights {
   /// The managers know volumes only by their names. A name that fits two stacks stays with the one
   /// that mounts it, and no placeholder may complete the name of another stack.
   private boolean isOwnVolume(String source) {
-    var name = source.replace("{{.Service.Name}}", spec.getName());
-    // A placeholder can trim the white space before it.
-    var start = name.split("[^\\w.-]", 2)[0];
+    var volume = VolumeName.of(spec, source);
+    var start = volume.start();
     var others = tenant.knownStacks().stream().filter(each -> !tenant.hasStack(each)).toList();
-    if (!start.equals(name)
+    if (volume.isOpen()
         && others.stream()
             .anyMatch(each -> LetterCase.lower(each + "_").startsWith(LetterCase.lower(start)))) {
       return false;
@@ -153,18 +153,39 @@ final class SpecRights {
     var users =
         tenant.owners(start, others).isEmpty()
             ? List.<String>of()
-            : tenant.owners(start, stacksMounting(source));
+            : tenant.owners(start, stacksMounting(source, volume));
     return source.isEmpty() || (users.isEmpty() ? tenant.owns(start) : tenant.areOwn(users));
   }
 
-  private List<String> stacksMounting(String source) {
-    return tenant.state().services().values().stream()
-        .filter(
-            service ->
-                service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
-                    .anyMatch(mount -> mount.getSource().equals(source)))
-        .map(service -> Stacks.owner(Kinds.SERVICE, service))
-        .toList();
+  /// @param isOpen whether placeholders follow the start
+  private record VolumeName(String start, boolean isOpen) {
+    static VolumeName of(ServiceSpec spec, String source) {
+      var name = source.replace("{{.Service.Name}}", spec.getName());
+      // A placeholder can trim the white space before it.
+      var start = name.split("[^\\w.-]", 2)[0];
+      return new VolumeName(start, !start.equals(name));
+    }
+
+    boolean covers(VolumeName other) {
+      return isOpen ? other.start.startsWith(start) : equals(other);
+    }
+  }
+
+  /// Also the other stacks that may mount it under another spelling.
+  private List<String> stacksMounting(String source, VolumeName volume) {
+    var stacks = new ArrayList<String>();
+    for (var service : tenant.state().services().values()) {
+      var stack = Stacks.owner(Kinds.SERVICE, service);
+      for (var mount : service.getSpec().getTaskTemplate().getContainerSpec().getMountsList()) {
+        var other = VolumeName.of(service.getSpec(), mount.getSource());
+        var mayBeSame = volume.covers(other) || other.covers(volume);
+        if (mount.getSource().equals(source)
+            || (mayBeSame && !tenant.hasStack(stack) && tenant.owns(other.start()))) {
+          stacks.add(stack);
+        }
+      }
+    }
+    return stacks;
   }
 
   private void checkImage(ImageName name) throws Rejection {

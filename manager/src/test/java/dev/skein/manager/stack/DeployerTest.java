@@ -330,6 +330,14 @@ class DeployerTest extends StackWorld {
     update("shop_db", image("redis"));
     alice.clearStacks().addStacks("shop_db");
     denied(() -> createByHand(of("shop_db_thief", mount)));
+    denied(() -> createByHand(of("shop_db_thief", mount.replace("data", "{{`data`}}"))));
+    var slots = mount.replace("shop_db_data", "{{.Service.Name}}_slot{{.Task.Slot}}");
+    asAdmin(
+        () ->
+            update(
+                UpdateServiceRequest.newBuilder().setRef("shop_db").setSpec(of("shop_db", slots))));
+    denied(() -> createByHand(of("shop_db_thief", mount.replace("data", "slot1"))));
+    createByHand(of("shop_db_fair", mount.replace("data", "own{{.Task.Slot}}")));
   }
 
   @Test

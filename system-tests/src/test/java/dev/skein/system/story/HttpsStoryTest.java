@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -191,7 +192,13 @@ final class HttpsStoryTest {
   @Order(5)
   void aTokenReachesEachManagerDirectlyAndThroughTheRouteOfTheApi() throws Exception {
     var nobody = CLUSTER.node("m1").address().replaceFirst("\\d+$", "201");
-    skein("swarm update --api-port " + API + " --api-name " + nobody);
+    try (var _ = new ServerSocket(API, 1, InetAddress.ofLiteral(CLUSTER.node("m3").address()))) {
+      skein("swarm update --api-port " + API + " --api-name " + nobody);
+      Await.soon(
+          "the doctor names the port that is taken",
+          () -> assertThat(CLUSTER.node("m1").cli().run("doctor").out()).contains("m3: API port"));
+    }
+    Await.soon("the manager gets it", () -> new Socket(CLUSTER.node("m3").address(), API).close());
     skein("user create eve --role viewer");
     var token = skein("token create eve");
     var variables = Map.of("SKEIN_TOKEN", token);

@@ -9,6 +9,8 @@ import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.LabView;
 import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Command;
+import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
 import dev.skein.testcluster.ReleaseOnly;
@@ -18,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -27,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /// The commands for experiments and exercises, as users type them, on a local cluster with isolated
-/// nodes, and the ways between that cluster and its host. Needs root.
+/// nodes, the ways between that cluster and its host, and its page in a browser. Needs root.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
 class ChaosStoryTest {
@@ -247,10 +250,6 @@ class ChaosStoryTest {
     laptop.inWorld("ip route add 10.77.1.0/24 via " + Laptop.ADDRESS).ok();
     laptop.inWorld(curl(Laptop.ADDRESS + ":8080") + " || " + curl("10.77.1.1:8080")).failed();
     laptop.onHost(curl("10.77.1.1:8081")).failed();
-
-    skein("dev", "kill", "m1").ok();
-    awaitHello("localhost:8080");
-    awaitHello("localhost:8081");
   }
 
   private static String curl(String host) {
@@ -263,13 +262,25 @@ class ChaosStoryTest {
         () -> assertThat(laptop.onHost(curl(host)).ok().text()).isEqualTo("hello"));
   }
 
+  /// The steps are in `dashboard/src/test/browser/story.ts`. The last one kills m1.
   @Test
   @Order(6)
-  void thePageAnswersAtItsAddressWithoutTheFirstManager() throws Exception {
-    if (upOutput.contains("left out")) {
-      assertThat(upOutput).contains("Node.js 20", "npm");
-      return;
-    }
+  void aBrowserWorksWithThePageAndOutlivesTheLeader() throws Exception {
+    var dashboard = Launcher.script().resolveSibling("dashboard");
+    // The laptop does not reach npm's registry.
+    Command.run(List.of(dashboard.resolve("install").toString()), Map.of()).ok();
+    var screenshots = Path.of("target", "failed", "browser").toAbsolutePath().toString();
+    var story = laptop.asUser(dashboard.resolve("drive"), "story", Laptop.IMAGE, screenshots);
+    System.out.println(story.ok().text());
+  }
+
+  @Test
+  @Order(7)
+  void thePortsAndThePageAnswerWithoutTheFirstManager() throws Exception {
+    assertThat(skein("dev", "ps").ok().text()).containsPattern("m1 .*stopped");
+    awaitHello("localhost:8080");
+    awaitHello("localhost:8081");
+
     // The laptop's network is new, so the usual port is free.
     var page = "http://skein.localhost:7080";
     assertThat(upOutput).contains(page + "/#code=");
@@ -283,7 +294,7 @@ class ChaosStoryTest {
   }
 
   @Test
-  @Order(7)
+  @Order(8)
   void theLabOutlivesTheQuorumAndKeepsTheLastManager() throws Exception {
     // m1 is dead already, and m2 answers before it dies.
     assertThat(lab("m2", "/nodes/m2/kill -X POST")).endsWith(" 200");
@@ -297,7 +308,7 @@ class ChaosStoryTest {
   }
 
   @Test
-  @Order(8)
+  @Order(9)
   void noTraceStaysEvenIfTheClustersOwnProcessesHaveCrashed() throws Exception {
     for (var process : List.of("gateway", "m2/containerd")) {
       ProcessStamp.read(root.resolve(process).resolve("pid")).orElseThrow().destroyForcibly();

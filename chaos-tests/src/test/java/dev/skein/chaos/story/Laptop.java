@@ -105,8 +105,13 @@ final class Laptop implements AutoCloseable {
   }
 
   Outcome skein(String... words) throws IOException, InterruptedException {
+    return asUser(Launcher.script(), words);
+  }
+
+  /// Runs a program on the host, with the variables that lead `skein` to the local cluster.
+  Outcome asUser(Path program, String... words) throws IOException, InterruptedException {
     var line = new ArrayList<>(inside(host));
-    line.add(Launcher.script().toString());
+    line.add(program.toString());
     line.addAll(List.of(words));
     return Command.run(
         line,

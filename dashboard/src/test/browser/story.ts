@@ -1,0 +1,250 @@
+// The page as its users meet it, on the local cluster of ChaosStoryTest. The story leaves m1 dead.
+// Arguments: an image of busybox, and a folder for the screenshots of a failure.
+import assert from "node:assert/strict";
+import type { Locator, Page } from "playwright-core";
+import { launch, newTab, shows, skein } from "./browser";
+import { Watcher } from "./checks";
+
+const MARKUP = "<img class=markup src=x onerror=alert(1)>";
+const WEB = "/services/shop_web";
+const [image = "", evidence = ""] = process.argv.slice(2);
+
+const button = (within: Page | Locator, name: string): Locator => within.getByRole("button", { name, exact: true });
+
+async function open(link: string): Promise<Watcher> {
+  const tab = await Watcher.of(await newTab(browser), link);
+  await tab.page.goto(link);
+  return tab;
+}
+
+/** Goes to a screen, waits for a text of its data, and checks it. */
+async function visit(tab: Watcher, place: string, text: string | RegExp): Promise<void> {
+  await tab.page.evaluate((fragment) => location.assign(`#${fragment}`), place);
+  // The screen before must be gone, because it may have the text too.
+  await tab.page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
+  await shows(tab.page, text);
+  await tab.check();
+}
+
+async function act(page: Page, label: string): Promise<void> {
+  await button(page, label).click();
+  await button(page.getByRole("dialog"), label).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+async function fillCluster(): Promise<void> {
+  Object.assign(process.env, { IMAGE: image, MARKUP });
+  await skein("node", "lead", "m1");
+  await skein("stack", "deploy", "--detach", "--compose-file", "src/test/browser/story.yaml", "shop");
+  await skein("service", "create", "--detach", "--name", "broken", "--restart-condition", "none", image, MARKUP);
+  await skein("node", "update", "--label-add", `note=node ${MARKUP}`, "w1");
+  await skein("user", "create", "--role", "viewer", "vera");
+}
+
+async function logsInOnceByALink(): Promise<Watcher> {
+  const link = await skein("dashboard");
+  const tab = await open(link);
+  await shows(tab.page, "Managers reachable");
+  assert.equal(new URL(tab.page.url()).hash, "#/");
+  const cookies = await tab.page.context().cookies();
+  assert.deepEqual(
+    cookies.map(({ httpOnly, sameSite }) => ({ httpOnly, sameSite })),
+    [{ httpOnly: true, sameSite: "Strict" }],
+  );
+
+  const second = await open(link);
+  await shows(second.page, "Log in to Skein");
+  assert.match(await second.page.getByRole("alert").innerText(), /used/);
+  assert.deepEqual(await second.page.context().cookies(), []);
+  await second.check();
+  await second.page.close();
+  return tab;
+}
+
+async function scalesByKeyboardAlone(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const hasFocus = (target: Locator) => target.evaluate((element) => element === document.activeElement);
+  const choose = async (target: Locator): Promise<void> => {
+    for (let presses = 0; !(await hasFocus(target)); presses++) {
+      assert(presses < 100, `the Tab key does not reach ${target}`);
+      await page.keyboard.press("Tab");
+    }
+    await page.keyboard.press("Enter");
+  };
+  await choose(page.getByRole("navigation").getByRole("link", { name: "Services" }));
+  await choose(page.getByRole("table").getByRole("link", { name: "shop_web" }));
+  await shows(page, "1 of 1 task running");
+  await choose(button(page, "Scale"));
+  assert(await hasFocus(page.getByLabel("Replicas")), "the dialog does not take the focus");
+  await page.keyboard.press("ArrowUp");
+  await shows(page, "skein service scale shop_web=2");
+  await tab.check();
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert(await hasFocus(button(page, "Scale")), "the focus does not return to the button");
+  await shows(page, "2 of 2 tasks running");
+  assert.equal(await skein("service", "inspect", "--format", "{{.Spec.Mode.Replicated.Replicas}}", "shop_web"), "2");
+}
+
+/** The canary holds the rollout halfway, so that no speed of the machine can hide it. */
+async function watchesARollout(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  await act(page, "Restart");
+  await page
+    .locator(".progress")
+    .filter({ hasText: /Canary\s*1 of 2 tasks/ })
+    .waitFor();
+  await shows(page, "earlier spec");
+  await tab.check();
+  await visit(tab, "/", "Running deployments");
+  await page.locator(".progress").getByRole("link", { name: "shop_web" }).click();
+  await act(page, "Promote");
+  await page
+    .locator(".progress")
+    .filter({ hasText: /Completed\s*2 of 2 tasks/ })
+    .waitFor();
+  await page.getByText("earlier spec").waitFor({ state: "detached" });
+}
+
+async function readsAndSearchesTheLog(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const log = page.getByRole("log");
+  await visit(tab, `${WEB}?tab=logs`, `log ${MARKUP}`);
+  await skein("exec", "shop_web.2", "sh", "-c", "echo a late needle >/proc/1/fd/1");
+  await log.getByText("a late needle").waitFor();
+  await page.getByLabel("Search the log").fill("NEEDLE");
+  await log.locator("mark").waitFor();
+  assert.match(await log.innerText(), /^[^a-z]+shop_web\.2\s+a late needle\s*$/);
+  assert.match(page.url(), /search=NEEDLE/);
+  await tab.check();
+}
+
+async function usesTheTerminal(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  await page.getByRole("link", { name: "Terminal", exact: true }).click();
+  await button(page, "Open").click();
+  await shows(page, "/ #");
+  await page.keyboard.type("echo $((6 * 7)) $PASSWORD\n");
+  await shows(page, "42 hunter2");
+  await tab.check();
+  await page.keyboard.type("exit 3\n");
+  await shows(page, "ended with the exit code 3");
+}
+
+async function showsMarkupAsText(tab: Watcher): Promise<void> {
+  await visit(tab, `${WEB}?tab=settings`, `label ${MARKUP}`);
+  await visit(tab, "/nodes/w1?tab=settings", `node ${MARKUP}`);
+  await visit(tab, "/services/broken", MARKUP);
+  // No service can have such a name, but a link can.
+  await assert.rejects(skein("service", "create", "--detach", "--name", MARKUP, image), /name/);
+  await visit(tab, `/services/${encodeURIComponent(MARKUP)}`, "It may have been removed");
+  assert.equal(await tab.page.getByRole("heading", { level: 1 }).innerText(), MARKUP);
+}
+
+async function visitsTheOtherScreens(tab: Watcher): Promise<void> {
+  const screens = {
+    "/stacks": "shop",
+    "/stacks/shop": "Recent events",
+    "/stacks/shop?tab=tasks": "shop_web.2",
+    "/stacks/shop?tab=logs": "a late needle",
+    "/stacks/shop?tab=revisions": "What revision 1 changed",
+    "/stacks/shop?tab=routes": "shop.localhost",
+    "/services": "broken",
+    [`${WEB}?tab=routes`]: "shop.localhost",
+    "/routes": "shop.localhost",
+    "/resources": "shop_default",
+    "/resources?tab=volumes": "shop_data",
+    "/resources?tab=configs": "shop_settings",
+    "/resources?tab=secrets": "shop_key",
+    "/users?tab=tokens": "Expires",
+    "/users": "vera",
+    "/audit": "shop_web",
+    "/exercises": "The leader dies",
+    "/nodes": "Version",
+    "/nodes/w1": "Recent events",
+  };
+  for (const [place, text] of Object.entries(screens)) await visit(tab, place, text);
+  await button(tab.page, "Drain").click();
+  await shows(tab.page, "Drain w1?");
+  await tab.check();
+  await tab.page.keyboard.press("Escape");
+}
+
+async function refusesAViewer(): Promise<void> {
+  const tab = await open(await skein("dashboard", "--user", "vera"));
+  const { page } = tab;
+  await shows(page, "Managers reachable");
+  assert.equal(await page.getByRole("link", { name: "Users" }).count(), 0);
+  await visit(tab, `${WEB}?tab=settings`, "PASSWORD");
+  assert.doesNotMatch(await page.content(), /hunter2/);
+  assert.equal(await button(page, "Scale").count(), 0);
+
+  // The manager also refuses what the page does not offer.
+  await visit(tab, `${WEB}?tab=logs`, "An admin can give you another role");
+  await visit(tab, `${WEB}?tab=terminal`, "Choose a task");
+  await button(page, "Open").click();
+  assert.match(await page.getByRole("alert").innerText(), /needs the role deployer/);
+
+  await skein("user", "rm", "vera");
+  await shows(page, "Log in to Skein");
+  await tab.check();
+  await page.close();
+}
+
+async function outlivesTheLeader(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  await skein("node", "lead", "m1");
+  await page.getByLabel("Screens").getByRole("link", { name: "Overview" }).click();
+  await shows(page, "m1 leads");
+  // The notice may last only a moment.
+  const seen = await page.evaluateHandle(() => {
+    const record = { wasStale: false };
+    new MutationObserver(() => {
+      record.wasStale ||= document.querySelector("[role=alert]")?.textContent?.includes("This data is stale") ?? false;
+    }).observe(document.body, { childList: true, subtree: true });
+    return record;
+  });
+  await skein("dev", "kill", "m1");
+  await shows(page, /m[23] leads/);
+  await page.getByText("This data is stale").first().waitFor({ state: "detached" });
+  assert((await seen.jsonValue()).wasStale, "the page did not say that its data was stale");
+  await shows(page, /Managers reachable\s*2 of 3/);
+  await tab.check();
+}
+
+/** The times show what a step costs, and the last line where a failure came from. */
+async function step<T>(name: string, run: () => Promise<T>): Promise<T> {
+  const began = performance.now();
+  try {
+    return await run();
+  } finally {
+    console.log(`${name}: ${Math.round(performance.now() - began)} ms`);
+  }
+}
+
+const [browser] = await step("start", () => Promise.all([launch(), fillCluster()]));
+try {
+  const tab = await step(logsInOnceByALink.name, logsInOnceByALink);
+  const steps = [
+    scalesByKeyboardAlone,
+    watchesARollout,
+    readsAndSearchesTheLog,
+    usesTheTerminal,
+    showsMarkupAsText,
+    visitsTheOtherScreens,
+    refusesAViewer,
+    outlivesTheLeader,
+  ];
+  for (const each of steps) await step(each.name, () => each(tab));
+} catch (failure) {
+  for (const [index, page] of browser
+    .contexts()
+    .flatMap((context) => context.pages())
+    .entries()) {
+    const path = `${evidence}/tab-${index + 1}.png`;
+    await page.screenshot({ path, fullPage: true }).then(() => console.error(`See ${path}`), console.error);
+  }
+  throw failure;
+} finally {
+  await browser.close();
+}

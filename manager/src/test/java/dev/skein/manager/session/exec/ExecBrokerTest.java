@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
@@ -76,7 +77,9 @@ final class ExecBrokerTest {
     public <Q, R> ServerCall.Listener<Q> interceptCall(
         ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
       return Contexts.interceptCall(
-          Context.current().withValue(Caller.KEY, new Caller(caller, NodeRole.NODE_ROLE_WORKER)),
+          Context.current()
+              .withValue(Caller.KEY, new Caller(caller, NodeRole.NODE_ROLE_WORKER))
+              .withValue(Principals.CURRENT, Principals.LEADER),
           call,
           headers,
           next);

@@ -291,6 +291,13 @@ class ChaosStoryTest {
             .formatted(page, link.substring(link.indexOf('=') + 1));
     Await.soon(
         "the link logs in", () -> assertThat(laptop.onHost(logIn).ok().text()).contains("\"Key\""));
+
+    // No service has a route that would open the port.
+    skein("swarm", "update", "--api-port", "7443", "--api-route", "api.localhost").ok();
+    var ping = "curl --silent --noproxy '*' --max-time 2 --insecure https://api.localhost/_ping";
+    Await.soon(
+        "the API's route answers",
+        () -> assertThat(laptop.onHost(ping).ok().text()).isEqualTo("OK"));
   }
 
   @Test

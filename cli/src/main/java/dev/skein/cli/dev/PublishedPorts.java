@@ -144,6 +144,9 @@ final class PublishedPorts {
                 .toList();
         forRoutes.forEach(port -> routePorts.keep(port.getPublishedPort()));
         var found = new ArrayList<Published>();
+        if (!swarm.getSpec().getApi().getRoute().isEmpty()) {
+          forRoutes.forEach(port -> found.add(new Published(Routes.API_SERVICE, port)));
+        }
         new TypedClient(client)
             .each(
                 "/services",

@@ -32,7 +32,12 @@ export function App(): VNode {
       <main class="door">
         <h1>Skein</h1>
         <p role="status">Connecting to a manager…</p>
-        {link.state === "lost" && <p>{sentence(link.reason)} If this lasts, check that the manager's daemon runs.</p>}
+        {link.state === "lost" && (
+          <p>
+            {sentence(link.reason)} If this lasts, check that the manager's daemon runs, and that any proxy before it
+            passes WebSockets on.
+          </p>
+        )}
       </main>
     );
   }

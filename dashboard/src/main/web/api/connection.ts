@@ -73,7 +73,7 @@ export function connect(reason = ""): void {
     setLink({ state: "out", reason });
     return;
   }
-  const url = new URL("/skein/v1/live", location.href);
+  const url = new URL("skein/v1/live", location.href);
   url.protocol = url.protocol.replace("http", "ws");
   socket = new WebSocket(url);
   socket.onopen = () => socket?.send(JSON.stringify({ Key: key }));

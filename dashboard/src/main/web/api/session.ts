@@ -1,6 +1,6 @@
 // A session is an HttpOnly cookie and a key in this origin's storage. Neither is of use without the other.
 export const KEY_NAME = "skein.key";
-const PATH = "/skein/v1/session";
+const PATH = "skein/v1/session";
 
 export const storedKey = (): string | null => localStorage.getItem(KEY_NAME);
 

@@ -32,7 +32,7 @@ export function Nodes(): VNode {
             cell: (row) => <Named name={row.Name} link={href(["nodes", row.ID])} below={row.Address} />,
           },
           { title: "State", sort: "condition", cell: (row) => <Status condition={row.Condition} text={row.State} /> },
-          { title: "Role", cell: (row) => capital(row.Role) },
+          { title: "Role", style: "short", cell: (row) => capital(row.Role) },
           { title: "Tasks", cell: (row) => <Counts tally={row.Tasks} /> },
           { title: "CPU", sort: "cpu", style: "wide", cell: (row) => <Meter node={row} of="NanoCPUs" /> },
           { title: "Memory", sort: "memory", style: "wide", cell: (row) => <Meter node={row} of="MemoryBytes" /> },

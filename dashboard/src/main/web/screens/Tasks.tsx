@@ -52,7 +52,7 @@ export function Tasks(props: {
         { title: "Since", sort: "updated", style: "number wide", cell: (row) => <Age time={row.Since} /> },
         opensTerminals && {
           title: "Open",
-          style: "buttons wide",
+          style: "buttons short wide",
           cell: (row) =>
             row.State === "running" && (
               <a href={here({ tab: "terminal", task: row.Name })} aria-label={`Terminal in ${row.Name}`}>

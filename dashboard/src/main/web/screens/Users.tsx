@@ -53,7 +53,7 @@ function UserList(): VNode {
               keyOf={(user) => user.ID ?? ""}
               columns={[
                 { title: "Name", cell: ({ Spec }) => <Named name={Spec?.Name ?? ""} /> },
-                { title: "Role", cell: ({ Spec }) => capital(Spec?.Role ?? "") },
+                { title: "Role", style: "short", cell: ({ Spec }) => capital(Spec?.Role ?? "") },
                 {
                   title: "Stacks",
                   style: "wide",
@@ -220,7 +220,7 @@ function TokenList(): VNode {
             keyOf={(token) => token.ID ?? ""}
             columns={[
               { title: "User", cell: ({ User = "", Description }) => <Named name={User} below={Description} /> },
-              { title: "Kind", cell: ({ Kind = "api" }) => KINDS[Kind] },
+              { title: "Kind", style: "short", cell: ({ Kind = "api" }) => KINDS[Kind] },
               { title: "ID", style: "wide", cell: ({ ID }) => <code>{ID}</code> },
               { title: "Created", style: "number wide", cell: (token) => <Age time={token.CreatedAt} /> },
               {

@@ -28,7 +28,7 @@ export function logReader(on: { line(line: LogLine): void; notice(text: string):
   let begun: LogLine | undefined;
   let length = 0;
   return frameReader((stream, payload) => {
-    if (stream === ERROR || stream === NOTICE) return on.notice(new TextDecoder().decode(payload));
+    if (stream === ERROR || stream === NOTICE) return on.notice(new TextDecoder().decode(payload).trim());
     let text = decoder.decode(payload, { stream: true });
     if (begun === undefined) {
       const [prefix = "", time = "", details = ""] = /^(\S+) (\S+) /.exec(text) ?? [];

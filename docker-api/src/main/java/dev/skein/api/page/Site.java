@@ -56,8 +56,10 @@ record Site(Predicate<String> isOwnName, PageFiles files, Browsers browsers, Res
   private String cookieName(Head head) {
     var host = HOST.matcher(LetterCase.lower(head.header("Host")));
     if (!host.matches() || !isOwnName.test(host.group(1).replaceAll("[\\[\\]]", ""))) {
+      var advice = head.isSecure() ? ": add it with 'skein swarm update --api-name'" : "";
       throw new ApiException(
-          403, "this listener does not answer to the host \"" + head.header("Host") + "\"");
+          403,
+          "this listener does not answer to the host \"" + head.header("Host") + "\"" + advice);
     }
     var port = host.group(2) == null ? "" : "-" + host.group(2);
     return (head.isSecure() ? "__Host-skein" : "skein") + port;

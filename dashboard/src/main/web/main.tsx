@@ -5,8 +5,10 @@ import "./style/screens.css";
 import { render } from "preact";
 import { App } from "./App";
 import { connect, currentLink } from "./api/connection";
-import { KEY_NAME, logIn } from "./api/session";
+import { KEY_NAME, logIn, storedKey } from "./api/session";
+import { sentence } from "./text/format";
 import { applyTheme } from "./ui/Theme";
+import { toast } from "./ui/Toast";
 
 /** Uses the code of a link at once, and keeps it out of the browser's history. */
 function enterByLink(): boolean {
@@ -15,7 +17,10 @@ function enterByLink(): boolean {
   history.replaceState(null, "", "#/");
   logIn(code).then(
     () => connect(),
-    (failure: Error) => connect(failure.message),
+    (failure: Error) => {
+      if (storedKey() !== null) toast(`${sentence(failure.message)} Your earlier login goes on.`, "degraded");
+      connect(failure.message);
+    },
   );
   return true;
 }
@@ -25,6 +30,6 @@ if (!enterByLink()) connect();
 addEventListener("hashchange", enterByLink);
 addEventListener("storage", (event) => {
   const isNews = event.newValue !== null || currentLink().state !== "out";
-  if (event.key === KEY_NAME && isNews) connect();
+  if (event.key === KEY_NAME && isNews) connect("the session has ended");
 });
 render(<App />, document.body);

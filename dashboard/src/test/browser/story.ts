@@ -52,6 +52,9 @@ async function logsInOnceByALink(): Promise<Watcher> {
     [{ httpOnly: true, sameSite: "Strict" }],
   );
 
+  await tab.page.goto(link);
+  await shows(tab.page, "Your earlier login goes on");
+
   const second = await open(link);
   await shows(second.page, "Log in to Skein");
   assert.match(await second.page.getByRole("alert").innerText(), /used/);

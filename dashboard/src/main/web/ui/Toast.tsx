@@ -1,27 +1,35 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { Condition } from "../api/types";
 import { Icon } from "./Icon";
 
 const SHOWN_MS = 5000;
-let show: ((text: string) => void) | undefined;
+let latest: { text: string; condition: Condition } | undefined;
+let refresh: (() => void) | undefined;
 
-/** Confirms an action for a few seconds. */
-export const toast = (text: string): void => show?.(text);
+/** Tells the outcome of an action for a few seconds, as soon as there is a screen. */
+export function toast(text: string, condition: Condition = "healthy"): void {
+  latest = { text, condition };
+  refresh?.();
+}
 
 export function Toast(): VNode {
-  const [text, setText] = useState("");
-  show = setText;
+  const [, setTicks] = useState(0);
+  refresh = () => setTicks((ticks) => ticks + 1);
   useEffect(() => {
-    if (text === "") return;
-    const timer = setTimeout(() => setText(""), SHOWN_MS);
+    if (latest === undefined) return;
+    const timer = setTimeout(() => {
+      latest = undefined;
+      refresh?.();
+    }, SHOWN_MS);
     return () => clearTimeout(timer);
-  }, [text]);
+  }, [latest]);
   return (
     <div class="toast" role="status">
-      {text && (
+      {latest && (
         <p>
-          <Icon name="healthy" />
-          {text}
+          <Icon name={latest.condition} />
+          {latest.text}
         </p>
       )}
     </div>

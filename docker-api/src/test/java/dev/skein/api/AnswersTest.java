@@ -476,6 +476,17 @@ class AnswersTest {
   }
 
   @Test
+  void aBriefDiagnosisOnlyCountsWhatPassed() throws Exception {
+    assertThat(client.get("/skein/v1/doctor?brief=true").json())
+        .isEqualTo(
+            JsonParser.parseString(
+                "{Findings: [{Check: disk}, {Check: backup, Severity: warning}], PassedCount: 1}"));
+    assertThat(client.get("/skein/v1/doctor").json().toString())
+        .contains("clock", "overlay")
+        .doesNotContain("PassedCount");
+  }
+
+  @Test
   void aClientThatAsksForItGetsAMessageInProtobufsOwnFormat() throws Exception {
     client.send(
         "GET /skein/v1/doctor HTTP/1.1\r\nHost: a\r\nAccept: application/x-protobuf\r\n\r\n");

@@ -105,7 +105,16 @@ final class FakeNode implements LocalNode {
     return new NodeSupport() {
       @Override
       public Diagnosis diagnose() {
-        return Diagnosis.getDefaultInstance();
+        var all = Diagnosis.newBuilder();
+        all.addFindingsBuilder().setCheck("clock").setPassed(true);
+        all.addFindingsBuilder().setCheck("disk");
+        all.addFindingsBuilder()
+            .setCheck("backup")
+            .setSeverity(Diagnosis.Severity.SEVERITY_WARNING);
+        all.addFindingsBuilder()
+            .setCheck("overlay")
+            .setSeverity(Diagnosis.Severity.SEVERITY_SKIPPED);
+        return all.build();
       }
 
       @Override

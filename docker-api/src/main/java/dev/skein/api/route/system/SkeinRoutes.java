@@ -39,8 +39,8 @@ public record SkeinRoutes(
             .answers(DaemonInfo.class, _ -> daemon()),
         operation("GET /skein/v1/state", "swarm.state", ADMIN)
             .answers(ReplicaDigest.class, this::state),
-        operation("GET /skein/v1/doctor", "system.doctor", ADMIN)
-            .answers(Diagnosis.class, _ -> node.support().diagnose()),
+        operation("GET /skein/v1/doctor?brief", "system.doctor", ADMIN)
+            .answers(Diagnosis.class, this::diagnosis),
         operation("GET /skein/v1/support-bundle", "support-bundle.inspect", KEYS)
             .answers(
                 Reply.views(BundleFile.class), _ -> new Response.Stream(Reply.JSON, this::bundle)));
@@ -84,6 +84,24 @@ public record SkeinRoutes(
         .setIndex(replica.index())
         .setDigest(SnapshotCodec.digest(replica))
         .build();
+  }
+
+  /// A brief one has only failures and warnings, because each node passes some twenty checks.
+  private Diagnosis diagnosis(ApiRequest<?> request) {
+    var isBrief = request.flag("brief");
+    var all = node.support().diagnose();
+    if (!isBrief) {
+      return all;
+    }
+    var brief = Diagnosis.newBuilder().setPassedCount(0);
+    for (var finding : all.getFindingsList()) {
+      if (finding.getPassed()) {
+        brief.setPassedCount(brief.getPassedCount() + 1);
+      } else if (finding.getSeverity() != Diagnosis.Severity.SEVERITY_SKIPPED) {
+        brief.addFindings(finding);
+      }
+    }
+    return brief.build();
   }
 
   /// Writes a JSON array file by file, so that the client keeps the first ones if this daemon dies.

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { href, placeOf } from "../main/web/router";
-import { bytes, command, sentence, tokenIn } from "../main/web/text/format";
+import { bytes, command, cpu, sentence, tokenIn } from "../main/web/text/format";
 import { LINE_CHARS_MAX, logReader } from "../main/web/text/logLines";
 
 const PREFIX = "2026-01-02T03:04:05.678Z com.docker.swarm.task.id=t,com.docker.swarm.task.name=a%2Cb.1 ";
@@ -91,6 +91,10 @@ test("names and searches survive the URL, and a mistyped URL is still a place", 
 test("sizes have three digits, and a sentence keeps the case of a name", () => {
   assert.deepEqual([0, 999, 1000, 1536, 2 ** 30].map(bytes), ["0 B", "999 B", "0.977 KiB", "1.5 KiB", "1 GiB"]);
   assert.deepEqual(["no leader", "web is down.", ""].map(sentence), ["No leader.", "web is down.", ""]);
+});
+
+test("a few CPUs are a percentage, and many are counted", () => {
+  assert.deepEqual([0.1234, 9.5, 10, 100.26].map(cpu), ["12.3%", "950%", "10 CPUs", "100 CPUs"]);
 });
 
 test("a pasted token is found in what people copy along with it", () => {

@@ -12,7 +12,7 @@ import { Bar, Counts, Meter, Status } from "../ui/Status";
 
 type Summary = Schema["Overview"];
 
-/** With more nodes, each gets a small tile. */
+/** With more nodes, the healthy workers get small tiles. */
 const ROOMY_NODES_MAX = 12;
 
 export function Overview(): VNode {
@@ -26,8 +26,8 @@ export function Overview(): VNode {
 
 function Cluster({ summary }: { summary: Summary }): VNode {
   const { isAdmin } = useRights();
-  const doctor = useWatch("/skein/v1/doctor", {}, { everySeconds: 60, when: isAdmin });
-  const findings = (doctor.data?.Findings ?? []).filter(({ Passed, Severity }) => !Passed && Severity !== "skipped");
+  const doctor = useWatch("/skein/v1/doctor", { brief: true }, { everySeconds: 60, when: isAdmin });
+  const findings = doctor.data?.Findings ?? [];
   return (
     <>
       <Verdict summary={summary} findings={findings} />
@@ -55,11 +55,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
         title="Nodes"
         aside={<More shown={summary.Nodes.length} total={summary.NodeTally?.Total ?? 0} to="nodes" />}
       >
-        <ul class={summary.Nodes.length > ROOMY_NODES_MAX ? "nodes dense" : "nodes"}>
-          {summary.Nodes.map((node) => (
-            <NodeTile key={node.ID} node={node} />
-          ))}
-        </ul>
+        <NodeTiles nodes={summary.Nodes} />
       </Card>
       <Charts of={{}} limit={3} />
       <div class="columns">
@@ -67,9 +63,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
         {isAdmin && (
           <Card title="Doctor" aside={<code class="faint">skein doctor</code>}>
             <Loaded live={doctor} isPart>
-              {({ Findings = [] }) => (
-                <Diagnosis findings={findings} passed={Findings.filter(({ Passed }) => Passed).length} />
-              )}
+              {({ PassedCount = 0 }) => <Diagnosis findings={findings} passed={PassedCount} />}
             </Loaded>
           </Card>
         )}
@@ -142,6 +136,45 @@ function Figure(props: {
       </strong>
       {props.children}
     </div>
+  );
+}
+
+function NodeTiles({ nodes }: { nodes: Schema["NodeRow"][] }): VNode {
+  const isSmall = ({ Role, Condition }: Schema["NodeRow"]): boolean =>
+    nodes.length > ROOMY_NODES_MAX && Role === "worker" && Condition === "healthy";
+  const small = nodes.filter(isSmall);
+  return (
+    <>
+      <ul class="nodes">{nodes.map((node) => !isSmall(node) && <NodeTile key={node.ID} node={node} />)}</ul>
+      {small.length > 0 && (
+        <div class="workers">
+          <h3>{count(small.length, "healthy worker")}, with their tasks</h3>
+          <ul class="nodes dense">
+            {small.map((node) => (
+              <SmallTile key={node.ID} node={node} />
+            ))}
+          </ul>
+          <a href={href(["nodes"])}>Show all nodes</a>
+        </div>
+      )}
+    </>
+  );
+}
+
+/** Only tasks that are not healthy get a mark, so that they stand out. */
+function SmallTile({ node }: { node: Schema["NodeRow"] }): VNode {
+  const { Healthy = 0, Total = 0 } = node.Tasks ?? {};
+  return (
+    <li>
+      <div class="who">
+        <a href={href(["nodes", node.ID])} title={node.Name}>
+          {node.Name}
+        </a>
+        {Healthy === Total ? number(Total) : <Counts tally={node.Tasks} />}
+      </div>
+      <Meter node={node} of="NanoCPUs" label="CPU" />
+      <Meter node={node} of="MemoryBytes" label="Mem" />
+    </li>
   );
 }
 

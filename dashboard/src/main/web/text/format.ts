@@ -13,8 +13,9 @@ export function bytes(value: number): string {
   return `${short.format(unit === 0 ? Math.round(value) : value / 1024 ** unit)} ${units[unit]}`;
 }
 
-/** As in `skein stats`, 100% is one CPU. */
-export const cpu = (cpus: number): string => `${number(Math.round(cpus * 1000) / 10)}%`;
+/** As in `skein stats`, 100% is one CPU. Ten or more are counted. */
+export const cpu = (cpus: number): string =>
+  cpus < 10 ? `${number(Math.round(cpus * 1000) / 10)}%` : `${number(cpus)} CPUs`;
 
 export function duration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));

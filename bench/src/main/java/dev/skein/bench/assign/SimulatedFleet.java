@@ -24,16 +24,16 @@ import java.util.logging.Logger;
 
 /// Many simulated workers of one cluster.
 @RealTime
-record SimulatedFleet(List<SimulatedWorker> workers) implements AutoCloseable {
+public record SimulatedFleet(List<SimulatedWorker> workers) implements AutoCloseable {
   private static final int JOINS_AT_ONCE = 8;
   private static final int JOIN_ATTEMPTS_MAX = 30;
   private static final Duration JOIN_PAUSE = ConnectionLimiter.HANDSHAKE.dividedBy(5);
 
   // Referenced here, because a garbage-collected logger loses its level.
-  private static final Logger AGENT_LOG = Logger.getLogger(Agent.class.getName());
+  private static final Logger AGENT_LOG = Logger.getLogger(Agent.class.getPackageName());
 
   /// Joins `count` workers and waits until all are connected.
-  static SimulatedFleet join(LocalCluster cluster, int count)
+  public static SimulatedFleet join(LocalCluster cluster, int count)
       throws IOException, InterruptedException, ExecutionException {
     // A thousand agents would log each change of the leader.
     AGENT_LOG.setLevel(Level.WARNING);
@@ -87,6 +87,10 @@ record SimulatedFleet(List<SimulatedWorker> workers) implements AutoCloseable {
   /// A service for these workers alone.
   static JsonObject service(String name, int replicas) {
     return ProcessService.sleeping(name, replicas).on("node.role==worker").spec();
+  }
+
+  public List<Agent> agents() {
+    return workers.stream().map(SimulatedWorker::agent).toList();
   }
 
   int size() {

@@ -1,6 +1,7 @@
 package dev.skein.manager.rights;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.rpc.Rejection;
@@ -263,18 +264,41 @@ public final class DeployerRights {
         denials);
   }
 
-  /// Who changes a file or a tag changes what its users run.
+  /// Who changes a file or a tag changes what its users run, now or after a rollback.
   private void requireOnlyOwnUsers(Predicate<ServiceSpec> uses, Denials denials) throws Rejection {
     for (var service : before.services().values()) {
       var left = after.service(service.getId());
-      if (left == null || left.getPendingDelete() || !uses.test(service.getSpec())) {
+      var usesNow = uses.test(service.getSpec());
+      var usedBefore = uses.test(service.getPreviousSpec());
+      if (left == null || left.getPendingDelete() || !(usesNow || usedBefore)) {
         continue;
       }
       if (!tenant.hasStack(Stacks.owner(Kinds.SERVICE, service))) {
-        throw denials.of("a service outside your stacks uses it, so only an admin may change it");
+        throw denials.of(
+            "a service outside your stacks %s, so only an admin may change it"
+                .formatted(usesNow ? "uses it" : "would use it after a rollback"));
       }
-      requirePlain(service, "you can't change its " + denials.subject());
+      if (usesNow) {
+        requirePlain(service, "you can't change its " + denials.subject());
+      }
+      if (usedBefore) {
+        requirePlainRollback(service, denials.subject());
+      }
     }
+  }
+
+  private void requirePlainRollback(Service service, String changed) throws Rejection {
+    var spec = service.getPreviousSpec().toBuilder();
+    // A network that has been removed grants nothing.
+    var networks =
+        spec.getTaskTemplate().getNetworksList().stream()
+            .filter(each -> !NetworkCatalog.matching(before, each.getTarget()).isEmpty())
+            .toList();
+    spec.getTaskTemplateBuilder().clearNetworks().addAllNetworks(networks);
+    var subject =
+        "a rollback would give service %s rights that you lack, so run \"skein service update --force\" on it before you change its %s"
+            .formatted(service.getSpec().getName(), changed);
+    new SpecRights(tenant, before, spec.build(), new Denials(tenant, subject)).check();
   }
 
   private void checkTags(Image was, Image is) throws Rejection {

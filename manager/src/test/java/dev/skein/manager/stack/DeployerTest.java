@@ -540,4 +540,38 @@ class DeployerTest extends StackWorld {
 
     denied(() -> createByHand(of("shop_web", former)));
   }
+
+  @Test
+  void whatARollbackWouldRunWithMoreRightsIsForAdminsToChange() throws Throwable {
+    create(secret("shop_key", "shop", "x"));
+    var uses = of("shop_agent", mounting("shop_key"));
+    image("shop-agent").accept(uses);
+    var privileged = uses.clone();
+    TextFormat.merge(inContainer(BIND), privileged);
+    asAdmin(() -> createByHand(privileged));
+    asAdmin(() -> update(UpdateServiceRequest.newBuilder().setRef("shop_agent").setSpec(uses)));
+    assertThat(denied(() -> push('a', "shop-agent"))).contains("a rollback", "--force");
+    assertThat(denied(() -> rotate("shop_key", "shop"))).contains("a rollback");
+
+    update("shop_agent", spec -> spec.getTaskTemplateBuilder().setForceUpdate(1));
+    push('a', "shop-agent");
+    rotate("shop_key", "shop");
+
+    asAdmin(() -> createByHand(of("blog_web", inContainer("image: 'shop-other'"))));
+    asAdmin(() -> update("blog_web", image("redis")));
+    assertThat(denied(() -> push('b', "shop-other"))).contains("rollback").doesNotContain("blog");
+  }
+
+  @Test
+  void aRemovedNetworkInThePreviousSpecIsNoPrivilege() throws Throwable {
+    create(network("shop_net", "shop", ""));
+    var spec = of("shop_web", "task_template { networks { target: 'shop_net' } }");
+    image("shop-web").accept(spec);
+    createByHand(spec);
+    update("shop_web", each -> each.getTaskTemplateBuilder().clearNetworks());
+    var network = Objects.requireNonNull(world.state().byName(Kinds.NETWORK, "shop_net"));
+    world.change(ChangeSets.remove(Kinds.NETWORK, network.getId(), network.getVersion()));
+
+    assertThat(push('a', "shop-web")).startsWith("sha256:");
+  }
 }

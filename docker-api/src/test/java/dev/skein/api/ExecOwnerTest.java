@@ -31,6 +31,13 @@ class ExecOwnerTest {
       }
       assertThat(cluster.call(creator, "GET", exec + "/json", "").status()).isEqualTo(200);
       cluster.ok("GET", exec + "/json", "");
+
+      var second = cluster.ok("POST", "/skein/v1/tokens", "{\"User\": \"ada\"}");
+      var token = second.json().getAsJsonObject().get("Token").getAsString();
+      assertThat(cluster.call(token, "GET", exec + "/json", "").status()).isEqualTo(200);
+      cluster.ok("DELETE", "/skein/v1/users/ada", "");
+      var namesake = cluster.user("ada", DEPLOYER);
+      assertThat(cluster.call(namesake, "GET", exec + "/json", "").status()).isEqualTo(404);
     }
   }
 }

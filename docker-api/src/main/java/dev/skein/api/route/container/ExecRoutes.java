@@ -17,6 +17,7 @@ import dev.skein.api.operation.Audit;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LogStream;
+import dev.skein.model.Principals;
 import dev.skein.proto.v1.ContainerResize;
 import dev.skein.proto.v1.CreatedExec;
 import dev.skein.proto.v1.ExecAttach;
@@ -26,8 +27,10 @@ import dev.skein.proto.v1.ExecInfo;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.ExecStart;
 import dev.skein.proto.v1.TerminalSize;
+import dev.skein.state.Kinds;
 import io.grpc.Channel;
 import io.grpc.StatusException;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +53,7 @@ public final class ExecRoutes {
 
   // Guarded by this.
   private final Map<String, ExecStream> execs = new LinkedHashMap<>();
+  private final Map<ExecStream, String> creators = new HashMap<>();
 
   public ExecRoutes(
       LocalContainers containers, LocalNode node, ControlClient control, Channel leader) {
@@ -141,17 +145,27 @@ public final class ExecRoutes {
               .orElseThrow(
                   () -> ApiException.unavailable(EXECS_MAX + " commands run already, the limit"));
       execs.remove(oldest.run().getId());
+      creators.remove(oldest);
     }
     execs.put(exec.run().getId(), exec);
+    creators.put(exec, caller());
     return CreatedExec.newBuilder().setId(exec.run().getId()).build();
   }
 
   private synchronized ExecStream find(ApiRequest<?> request) {
     var exec = execs.get(request.parameter("id"));
-    if (exec == null || !exec.isCallers()) {
+    if (exec == null || !(ADMIN.isGranted() || caller().equals(creators.get(exec)))) {
       throw notFound("No such exec instance: " + request.parameter("id"));
     }
     return exec;
+  }
+
+  /// The id of the caller's user, because a name may pass to another user.
+  private String caller() {
+    var principal = Principals.CURRENT.get();
+    var state = node.replica();
+    var token = state == null ? null : state.objects(Kinds.TOKEN).get(principal.getTokenId());
+    return token == null ? Principals.audited(principal) : token.getUserId();
   }
 
   private synchronized @Nullable ExecRun started(ApiRequest<?> request) {

@@ -5,9 +5,7 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Failures;
 import dev.skein.api.http.Response;
-import dev.skein.api.operation.Access;
 import dev.skein.api.route.log.LogStream;
-import dev.skein.model.Principals;
 import dev.skein.proto.v1.ExecGrpc.ExecBlockingV2Stub;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
@@ -47,7 +45,6 @@ final class ExecStream {
   private final ExecRun run;
   private final boolean relayed;
   private final boolean framesTerminal;
-  private final String creator = Principals.CURRENT.get().getUser();
   private final AtomicBoolean begun = new AtomicBoolean();
   private final CountDownLatch launched = new CountDownLatch(1);
   private volatile @Nullable Integer exitCode;
@@ -63,11 +60,6 @@ final class ExecStream {
 
   ExecRun run() {
     return run;
-  }
-
-  /// Whether the caller whom this thread serves has created it, or is an admin.
-  boolean isCallers() {
-    return Access.ADMIN.isGranted() || creator.equals(Principals.CURRENT.get().getUser());
   }
 
   boolean isRunning() {

@@ -158,6 +158,8 @@ final class HttpConnection implements Closeable {
     boolean keepAlive = status.startsWith("HTTP/1.1");
     String contentType = "";
     long index = 0;
+    boolean isSkein = false;
+    boolean knowsTokens = false;
     for (int count = 0; ; count++) {
       String line = readLine();
       if (line.isEmpty()) {
@@ -177,11 +179,19 @@ final class HttpConnection implements Closeable {
         case "connection" -> keepAlive = !value.equalsIgnoreCase("close");
         case "content-type" -> contentType = value;
         case "x-skein-index" -> index = parseIndex(value);
+        case "server" -> isSkein = value.startsWith("Skein/");
+        case "x-skein-tokens" -> knowsTokens = true;
         default -> {}
       }
     }
     if (code == 100) {
       return readHead(method);
+    }
+    if (token != null && isSkein && !knowsTokens) {
+      throw new ApiException(
+          501,
+          "this daemon is too old for tokens, and has taken the command's first request as an"
+              + " admin's: upgrade it, or unset SKEIN_TOKEN and SKEIN_TOKEN_FILE");
     }
     InputStream body;
     if (method.equals("HEAD") || code == 204 || code == 304) {

@@ -8,6 +8,7 @@ import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.HttpServer;
 import dev.skein.api.http.Router;
 import dev.skein.api.http.WarmUp;
+import dev.skein.api.login.Allowance;
 import dev.skein.api.login.Authenticator;
 import dev.skein.api.login.Sessions;
 import dev.skein.api.operation.Entrance;
@@ -63,7 +64,7 @@ public final class ApiServer implements AutoCloseable {
     var table = RouteTable.of(config, control, node, monitor, this::dashboardUrl, clock, random);
     var router = new Router(new Entrance(node, logins).before(table));
     http = new HttpServer(config.limits(), router, headers(config));
-    var sessions = new Sessions(logins, control, monitor);
+    var sessions = new Sessions(logins, control, monitor, new Allowance("logins", 60, clock));
     dashboard = new Dashboard(config, node, sessions, router, headers(config), clock);
     try {
       http.listenUnix(config.socket());
@@ -88,6 +89,9 @@ public final class ApiServer implements AutoCloseable {
         "false",
         "Ostype",
         "linux",
+        // Tells a client that its token counts, which older daemons ignore.
+        "X-Skein-Tokens",
+        "true",
         "Server",
         "Skein/" + config.version() + " (linux)");
   }

@@ -73,6 +73,49 @@ class StrangersTest {
   }
 
   @Test
+  void aUserHasAShareOfTheConnectionsBesideItsTabs() throws Exception {
+    var greedy = cluster.user("eve", "\"Role\": \"viewer\"");
+    var other = cluster.user("bob", "\"Role\": \"viewer\"");
+    for (var i = 0; i < 64; i++) {
+      assertThat(ask(connect("127.0.0.1"), greedy, "GET /_ping", "").status()).isEqualTo(200);
+      assertThat(ask(connect("127.0.0.1"), token, "GET /_ping", "").status()).isEqualTo(200);
+    }
+    var refusal = ask(connect("127.0.0.2"), greedy, "GET /nodes", "");
+    assertThat(refusal.status()).isEqualTo(429);
+    assertThat(refusal.message()).contains("64 connections");
+    assertThat(ask(clients.getFirst(), greedy, "GET /nodes", "").status()).isEqualTo(200);
+    for (var each : List.of(token, other)) {
+      assertThat(ask(connect("127.0.0.1"), each, "GET /nodes", "").status()).isEqualTo(200);
+    }
+    ask(clients.getFirst(), "", "GET /_ping", "");
+    assertThat(ask(connect("127.0.0.1"), greedy, "GET /nodes", "").status()).isEqualTo(200);
+    token = greedy;
+    try (var browser = HttpClient.newHttpClient()) {
+      var _ = tab(browser, connect("127.0.0.1"));
+      browser.shutdownNow();
+    }
+  }
+
+  @Test
+  void aViewersLinksLoginsAndRefusalsAreRecordedUpToALimit() throws IOException {
+    var viewer = cluster.user("eve", "\"Role\": \"viewer\"");
+    var records = cluster.api.monitor.records;
+    var client = connect("127.0.0.1");
+    for (var line :
+        List.of("POST /skein/v1/dashboard/link", "POST /skein/v1/session", "DELETE /nodes/x")) {
+      var body = line.endsWith("session") ? "{\"Code\": \"" + viewer + "\"}" : "";
+      records.clear();
+      var answered = 0;
+      while (ask(client, viewer, line, body).status() != 429) {
+        // A new minute may begin meanwhile.
+        assertThat(++answered).isLessThan(1_000);
+      }
+      assertThat(records).hasSize(answered).hasSizeGreaterThanOrEqualTo(60);
+    }
+    assertThat(ask(client, viewer, "GET /nodes", "").status()).isEqualTo(200);
+  }
+
+  @Test
   void onlyAValidTokenMaySendALargeBody() throws IOException {
     var body = "{\"Name\": \"large\", \"Data\": \"" + "A".repeat(20_000) + "\"}";
     assertThat(ask(connect("127.0.0.1"), "guess", "POST /configs/create", body).message())

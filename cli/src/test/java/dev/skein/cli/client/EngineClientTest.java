@@ -90,11 +90,10 @@ class EngineClientTest {
                         "[1]".getBytes(StandardCharsets.UTF_8),
                         false));
         EngineClient client = new EngineClient(Endpoint.unix(socket), null)) {
-      assertThat(client.list("/old")).hasSize(1);
-      client.close();
       client.with(Login.of(Map.of("SKEIN_TOKEN", text), false));
       assertThat(client.list("/new")).hasSize(1);
       assertThatThrownBy(() -> client.list("/old")).hasMessageContaining("too old for tokens");
+      assertThat(client.with(null).list("/old")).hasSize(1);
     }
   }
 

@@ -121,8 +121,9 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
 
   private void receiveHead(ChannelHandlerContext ctx, HttpRequest request) {
     head = request;
-    Strangers.mark(ctx.channel(), server.isFromStranger(request));
-    if (request.protocolVersion().majorVersion() != 1) {
+    if (!server.admit(ctx.channel(), request)) {
+      refuseBeyondShare(ctx);
+    } else if (request.protocolVersion().majorVersion() != 1) {
       refuse(
           ctx,
           HttpResponseStatus.HTTP_VERSION_NOT_SUPPORTED,
@@ -173,7 +174,10 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
     // A new token may have reached this manager only since the head.
     if (Strangers.has(ctx.channel()) && body.size() + bytes > Strangers.BODY_BYTES_MAX) {
-      Strangers.mark(ctx.channel(), server.isFromStranger(request));
+      if (!server.admit(ctx.channel(), request)) {
+        refuseBeyondShare(ctx);
+        return;
+      }
       if (Strangers.has(ctx.channel())) {
         refuse(
             ctx,
@@ -343,6 +347,11 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
               "the request's header is too large");
       default -> refuse(ctx, HttpResponseStatus.BAD_REQUEST, "malformed HTTP request");
     }
+  }
+
+  private void refuseBeyondShare(ChannelHandlerContext ctx) {
+    var message = "a user may have " + Strangers.USER_CONNECTIONS_MAX + " connections: close some";
+    refuse(ctx, HttpResponseStatus.TOO_MANY_REQUESTS, message);
   }
 
   private void refuseTooLarge(ChannelHandlerContext ctx) {

@@ -45,7 +45,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,7 +67,7 @@ public final class HttpServer implements AutoCloseable {
 
   private final ApiLimits limits;
   private final Responder responder;
-  private final @Nullable Predicate<String> isValid;
+  private final @Nullable Function<String, @Nullable String> holder;
   private final Map<String, String> headers;
   private final boolean epoll = Epoll.isAvailable();
   private final EventLoopGroup eventLoop =
@@ -90,14 +90,14 @@ public final class HttpServer implements AutoCloseable {
     this(limits, responder, headers, null);
   }
 
-  /// @param isValid judges an `Authorization` header without blocking; null unless clients without
-  ///     a valid one are [Strangers]
+  /// @param holder names the user of an `Authorization` header without blocking; null unless
+  ///     clients without a valid one are [Strangers]
   public HttpServer(
       ApiLimits limits,
       Responder responder,
       Map<String, String> headers,
-      @Nullable Predicate<String> isValid) {
-    this.isValid = isValid;
+      @Nullable Function<String, @Nullable String> holder) {
+    this.holder = holder;
     this.limits = limits;
     this.responder = responder;
     this.headers = Map.copyOf(headers);
@@ -211,7 +211,7 @@ public final class HttpServer implements AutoCloseable {
     connectionCount.incrementAndGet();
     connection.closeFuture().addListener(ignored -> connectionCount.decrementAndGet());
     connections.add(connection);
-    if (isValid != null) {
+    if (holder != null) {
       strangers.add(connection);
     }
     connection.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
@@ -291,8 +291,10 @@ public final class HttpServer implements AutoCloseable {
     var _ = connection.close();
   }
 
-  boolean isFromStranger(HttpRequest request) {
-    return isValid != null && !isValid.test(request.headers().get("Authorization", ""));
+  /// See [Strangers#admit].
+  boolean admit(Channel connection, HttpRequest request) {
+    var header = request.headers().get("Authorization", "");
+    return holder == null || strangers.admit(connection, holder.apply(header));
   }
 
   Responder responder() {

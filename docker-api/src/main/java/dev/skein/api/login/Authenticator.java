@@ -11,6 +11,7 @@ import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Token;
 import dev.skein.proto.v1.TokenKind;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Tokens;
@@ -73,15 +74,20 @@ public final class Authenticator {
     return words[0].equalsIgnoreCase(BEARER) ? (words.length == 2 ? words[1] : "") : null;
   }
 
-  /// Whether the header has an API token that this manager knows. Doesn't block, and is no login.
-  public boolean isValid(String authorization) {
+  /// The user whose token the header has, "" for an admin, or null unless this manager knows the
+  /// token. Doesn't block, and is no login.
+  public @Nullable String holder(String authorization) {
     var text = bearer(authorization);
     var credential = text == null ? null : Credential.parse(text);
     var state = node.replica();
-    return credential != null
-        && state != null
-        && opened(state, credential) != null
-        && Tokens.principal(state, credential.id(), clock.instant()) != null;
+    var principal =
+        credential != null && state != null && opened(state, credential) != null
+            ? Tokens.principal(state, credential.id(), clock.instant())
+            : null;
+    if (principal == null) {
+      return null;
+    }
+    return Principals.has(principal, UserRole.USER_ROLE_ADMIN) ? "" : principal.getUser();
   }
 
   /// Checks what a client has shown. Blocks. The limit of failures never refuses a valid secret,

@@ -17,7 +17,8 @@ import java.util.concurrent.TimeUnit;
 /// Logs browsers in and out, and records it in the audit log. Blocks. Thread-safe.
 ///
 /// @param control connects to the leader
-public record Sessions(Authenticator logins, Channel control, Monitor monitor) {
+public record Sessions(
+    Authenticator logins, Channel control, Monitor monitor, Allowance allowance) {
   private static final long PATIENCE_SECONDS = 15;
 
   /// Trades a link's code or an API token for a session. Refuses as [Authenticator] does.
@@ -25,6 +26,7 @@ public record Sessions(Authenticator logins, Channel control, Monitor monitor) {
       throws StatusException, InterruptedException {
     var kinds = List.of(TokenKind.TOKEN_KIND_LINK, TokenKind.TOKEN_KIND_API);
     var principal = logins.authenticate(code, kinds, address);
+    allowance.take(principal);
     var session = leader(principal).beginSession(Empty.getDefaultInstance());
     monitor.record(
         done("login", principal, address).setId(session.getId()).setIndex(session.getIndex()));

@@ -10,10 +10,12 @@ import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.Route;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.api.login.Allowance;
 import dev.skein.model.Principals;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.UserRole;
 import io.grpc.Context;
 import java.time.InstantSource;
 import java.util.List;
@@ -30,12 +32,16 @@ public final class Gateway {
   private final LocalNode node;
   private final Monitor monitor;
   private final InstantSource clock;
+  private final Allowance links;
+  private final Allowance refusals;
   private final AtomicReference<List<?>> lastThinned = new AtomicReference<>(List.of());
 
   public Gateway(LocalNode node, Monitor monitor, InstantSource clock) {
     this.node = node;
     this.monitor = monitor;
     this.clock = clock;
+    links = new Allowance("links", 60, clock);
+    refusals = new Allowance("refused requests", 300, clock);
   }
 
   /// The current context for requests of a principal that the caller has authenticated. The caller
@@ -77,6 +83,9 @@ public final class Gateway {
       }
       return operation.reply().writer().apply(answer).at(request.index());
     }
+    if (isAllowed && role == UserRole.USER_ROLE_VIEWER) {
+      links.take(principal);
+    }
     var entry = new AuditEntry(declaration, http, node.replica());
     Response response;
     try {
@@ -105,6 +114,9 @@ public final class Gateway {
       if (seen.equals(lastThinned.getAndSet(seen))) {
         return;
       }
+    }
+    if (record.getOutcome() == AuditOutcome.AUDIT_OUTCOME_REFUSED) {
+      refusals.take(principal());
     }
     monitor.record(record);
   }

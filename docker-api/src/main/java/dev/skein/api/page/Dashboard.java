@@ -86,7 +86,7 @@ public final class Dashboard implements Closeable {
   /// @param isOwnName whether a host, in lower case and without port or brackets, names it
   private HttpServer server(Predicate<String> isOwnName) {
     var site = new Site(isOwnName, files, browsers, api);
-    return new HttpServer(config.limits(), site, headers, logins::isValid);
+    return new HttpServer(config.limits(), site, headers, logins::holder);
   }
 
   /// Where a browser finds the page.

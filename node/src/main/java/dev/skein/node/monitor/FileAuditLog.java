@@ -36,12 +36,14 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   private static final int FILE_BYTES = 1 << 20;
   private static final int CHANGE_FILES = 100;
   private static final int REFUSAL_FILES = 10;
+  private static final Set<String> LOGINS = Set.of("dashboard.link", "login", "logout");
   private static final Logger LOG = LoggerFactory.getLogger(FileAuditLog.class);
 
   private final String node;
   private final InstantSource clock;
   private final LineFiles changes;
   private final LineFiles refusals;
+  private final LineFiles logins;
   private final Tally outcomes =
       new Tally("outcome", "done", "begun", "refused", "failed", "unknown");
   private final LongAdder lost = new LongAdder();
@@ -59,13 +61,15 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
     this.clock = clock;
     changes = new LineFiles(directory, "changes", FILE_BYTES, CHANGE_FILES);
     refusals = new LineFiles(directory, "refusals", FILE_BYTES, REFUSAL_FILES);
+    logins = new LineFiles(directory, "logins", FILE_BYTES, REFUSAL_FILES);
   }
 
   @Override
   public void record(AuditRecord.Builder record) {
     outcomes.add(Metrics.label(record.getOutcome()));
-    // A viewer can cause denials, and must not displace changes with them.
-    append(record.getReason().equals("denied") ? refusals : changes, record);
+    // A viewer can cause denials and logins, and must not displace changes with them.
+    var files = LOGINS.contains(record.getAction()) ? logins : changes;
+    append(record.getReason().equals("denied") ? refusals : files, record);
   }
 
   @Override
@@ -130,7 +134,7 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   public AuditRecords read(AuditQuery query) {
     var tail = Math.clamp(query.getTail(), 1, TAIL_MAX);
     var found = AuditRecords.newBuilder();
-    for (var files : List.of(changes, refusals)) {
+    for (var files : List.of(changes, logins, refusals)) {
       try {
         read(files, query, tail, found);
       } catch (IOException e) {
@@ -208,6 +212,7 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   @Override
   public void close() throws IOException {
     changes.close();
+    logins.close();
     refusals.close();
   }
 }

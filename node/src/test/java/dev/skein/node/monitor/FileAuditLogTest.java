@@ -86,6 +86,19 @@ final class FileAuditLogTest {
   }
 
   @Test
+  void linksAndLoginsAreReadButNotAmongTheChanges() throws IOException {
+    try (var log = open()) {
+      log.record(change("web"));
+      now = now.plusSeconds(1);
+      for (var action : List.of("dashboard.link", "login", "logout")) {
+        log.record(change("link").setAction(action));
+      }
+      assertThat(targets(log, all())).containsExactly("web", "link", "link", "link");
+    }
+    assertThat(directory.resolve("audit/changes-0000000001.log")).content().doesNotContain("link");
+  }
+
+  @Test
   void damageIsReportedAndCostsNoOtherRecord() throws IOException {
     try (var log = open()) {
       log.record(change("before"));

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,8 @@ class LauncherTest {
     }
     Files.writeString(checkout.resolve("pom.xml"), "");
     Files.writeString(checkout.resolve("cli/pom.xml"), "");
+    Files.createDirectories(checkout.resolve("dashboard/target"));
+    Files.writeString(checkout.resolve("dashboard/package-lock.json"), "");
     jdk = Files.createDirectories(directory.resolve("jdk"));
     Files.createDirectories(jdk.resolve("bin"));
     Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"25.0.3\"\n");
@@ -169,6 +172,43 @@ class LauncherTest {
                     "version")
                 .output())
         .doesNotContain("building");
+  }
+
+  @Test
+  void aBuildWithoutNpmSaysWhatToInstallAndIsRepeatedWithIt() throws Exception {
+    Path tools = Files.createDirectories(directory.resolve("tools"));
+    for (String name :
+        List.of(
+            "cat",
+            "date",
+            "dirname",
+            "find",
+            "mkdir",
+            "readlink",
+            "rm",
+            "sed",
+            "tee",
+            "touch",
+            "grep",
+            "id",
+            "stat",
+            "uname")) {
+      Files.createSymbolicLink(tools.resolve(name), Path.of("/usr/bin", name));
+    }
+    Files.copy(REPOSITORY.resolve("dashboard/build"), checkout.resolve("dashboard/build"));
+    script(tools.resolve("mvn"), "/bin/sh dashboard/build && touch cli/target/launch.sh");
+    Map<String, String> path = Map.of("PATH", tools.toString(), "SKEIN_JAVA_HOME", jdk.toString());
+    Files.setLastModifiedTime(checkout.resolve("cli/target/launch.sh"), FileTime.fromMillis(0));
+    assertThat(run(checkout.resolve("skein"), path, "version").output())
+        .contains("the dashboard was left out", "apt-get install nodejs npm")
+        .endsWith("Main version\n");
+    assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
+
+    script(tools.resolve("npm"), "exit 1");
+    script(tools.resolve("node"), "exit 1");
+    assertThat(run(checkout.resolve("skein"), path, "version").output())
+        .contains("Node.js is too old");
+    assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
   }
 
   @Test

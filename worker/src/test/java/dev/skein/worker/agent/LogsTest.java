@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_COMPLETE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.LogPositions;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ControlGrpc;
@@ -67,6 +68,7 @@ final class LogsTest {
                     broker.logs(request, observer);
                   }
                 })
+            .intercept(CallerInterceptor.forLocalCalls("m1"))
             .build()
             .start();
     control = InProcessChannelBuilder.forName(name).build();

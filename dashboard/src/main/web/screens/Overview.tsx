@@ -105,7 +105,7 @@ function Verdict({ summary, findings }: { summary: Summary; findings: Schema["Di
         <Figure title="Tasks running" value={RunningTasks} of={WantedTasks}>
           <Bar
             part={WantedTasks ? RunningTasks / WantedTasks : 0}
-            condition={RunningTasks < WantedTasks ? condition : "healthy"}
+            condition={RunningTasks >= WantedTasks ? "healthy" : summary.ProblemCount > 0 ? "degraded" : "changing"}
           />
         </Figure>
         <Figure title="Nodes" link={href(["nodes"])} value={NodeTally?.Total ?? 0}>

@@ -9,6 +9,6 @@ class PageFilesTest {
   @Test
   void aBuildWithoutThePageSaysWhatToInstall() {
     assertThatThrownBy(() -> new PageFiles("/absent/").answer("/", Head.current()))
-        .hasMessageContainingAll("left out", "Node.js 20", "npm");
+        .hasMessageContainingAll("left out", "Node.js 18", "npm");
   }
 }

@@ -162,9 +162,28 @@ final class Membership {
             callIds.incrementAndGet(),
             RaftPeerId.valueOf(id),
             within.toMillis());
-    return outcome(
-        "the manager did not take over (it may be unreachable, slow or too far behind; try again)",
-        submit(() -> server.transferLeadershipAsync(request)));
+    long term = division.getInfo().getCurrentTerm();
+    return outcome("the hand-over failed", submit(() -> server.transferLeadershipAsync(request)))
+        .exceptionally(
+            failure -> {
+              if (root(failure) instanceof UnavailableException failed) {
+                throw notTakenOver(failed, term);
+              }
+              throw new CompletionException(root(failure));
+            });
+  }
+
+  /// A successor on a busy machine may miss the election's timeout, so that another member wins.
+  /// Nothing of that hand-over remains, and callers may repeat it.
+  private UnavailableException notTakenOver(UnavailableException failure, long formerTerm) {
+    var info = division.getInfo();
+    return info.getCurrentTerm() > formerTerm && info.getLeaderId() != null
+        ? new UnavailableException(
+            "the manager did not take over: it lost the election", failure, false)
+        : new UnavailableException(
+            "the manager did not take over: it may be unreachable, slow or too far behind; try"
+                + " again",
+            failure);
   }
 
   private CompletableFuture<Void> change(SetConfigurationRequest.Arguments arguments) {

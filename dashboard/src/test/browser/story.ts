@@ -53,7 +53,7 @@ async function logsInOnceByALink(): Promise<Watcher> {
   );
 
   await tab.page.goto(link);
-  await shows(tab.page, "Your earlier login goes on");
+  await tab.page.getByText("Your earlier login goes on").waitFor();
 
   const second = await open(link);
   await shows(second.page, "Log in to Skein");

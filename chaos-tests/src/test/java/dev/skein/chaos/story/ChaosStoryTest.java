@@ -303,7 +303,8 @@ class ChaosStoryTest {
   @Test
   @Order(8)
   void theLabOutlivesTheQuorumAndKeepsTheLastManager() throws Exception {
-    // m1 is dead already, and m2 answers before it dies.
+    assertThat(skein("dev", "ps").ok().text()).containsPattern("m1 .*stopped");
+    // m2 answers before it dies.
     assertThat(lab("m2", "/nodes/m2/kill -X POST")).endsWith(" 200");
     Await.soon(
         "the timeline has no quorum",

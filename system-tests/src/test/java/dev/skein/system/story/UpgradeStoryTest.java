@@ -97,7 +97,8 @@ final class UpgradeStoryTest {
     }
     if (foundedAt < Features.PROGRAM) {
       for (var leader : List.of(last, first)) {
-        first.cli().ok("node", "lead", leader.name());
+        // An earlier release does not repeat a hand-over that has lost its election.
+        Await.soon("the leader changes", () -> first.cli().ok("node", "lead", leader.name()));
         assertThatThrownBy(this::useTheNewestFeature)
             .hasMessageContaining("update skein on n2, n3");
         for (var newer : hasSecrets ? List.<String[]>of() : List.of(secret, PORT_OPTION)) {

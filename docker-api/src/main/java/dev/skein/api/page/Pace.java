@@ -4,7 +4,7 @@ package dev.skein.api.page;
 /// continuous writes so seldom that their calls take a twentieth of the time. All times are
 /// milliseconds of a steady clock. Not thread-safe.
 final class Pace {
-  static final long GAP_MAX_MS = 5_000;
+  private static final long GAP_MAX_MS = 10_000;
   private static final long GAP_MIN_MS = 200;
   private static final long QUIET_MS = 500;
 
@@ -38,6 +38,11 @@ final class Pace {
     followedIndex = index;
     followedAt = now;
     return true;
+  }
+
+  /// Whether calls that can wait should wait for the next round.
+  boolean isPausing(long now) {
+    return now < paidAt;
   }
 
   /// Notes a call that has just ended. Calls that overlap count once.

@@ -24,6 +24,9 @@ final class Watches {
   private static final long TICK_NANOS = 25_000_000;
   private static final long LEADER_CHECK_MS = 250;
 
+  /// Loads and ages change without a commit.
+  private static final long REFRESH_MS = 5_000;
+
   /// How long a call may wait for an election before its tabs are told.
   private static final long ELECTION_MS = 1_000;
 
@@ -160,8 +163,11 @@ final class Watches {
     }
 
     private boolean isDue(long now) {
-      var interval = topic.everySeconds() == 0 ? Pace.GAP_MAX_MS : topic.everySeconds() * 1_000L;
-      return isWanted || now - calledAt >= interval;
+      var age = now - calledAt;
+      return isWanted
+          || (topic.everySeconds() == 0
+              ? age >= REFRESH_MS && !pace.isPausing(now)
+              : age >= topic.everySeconds() * 1_000L);
     }
 
     private boolean hasStatus(int status) {

@@ -7,7 +7,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class PaceTest {
   @ParameterizedTest
-  @ValueSource(ints = {1, 20, 100, 200})
+  @ValueSource(ints = {1, 20, 100, 200, 450})
   void underContinuousWritesTheCallsTakeLittleOfTheTime(int callMs) {
     var pace = new Pace();
     var spent = 0;
@@ -29,6 +29,7 @@ class PaceTest {
     pace.spent(0, callMs);
 
     assertThat(pace.isDue(1, callMs + 500)).isFalse();
+    assertThat(pace.isPausing(callMs + 500)).isFalse();
     assertThat(pace.isDue(2, callMs + 525)).isTrue();
   }
 }

@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
-import { bytes, clock, cpu, date, number } from "../text/format";
+import { bytes, clock, date, number } from "../text/format";
 import { Warnings } from "./Action";
 import { Card, Empty, Loaded } from "./Page";
 import { Choices, useChoice } from "./Table";
@@ -24,7 +24,12 @@ interface Plot {
 
 const rate = (value: number): string => `${bytes(value)}/s`;
 const PLOTS: Plot[] = [
-  { title: "CPU", lines: [["CPUs", ""]], format: cpu, floor: 0.01 },
+  {
+    title: "CPUs in use",
+    lines: [["CPUs", ""]],
+    format: (cpus) => number(Math.round(cpus * 1000) / 1000),
+    floor: 0.01,
+  },
   { title: "Memory", lines: [["MemoryBytes", ""]], format: bytes, floor: 2 ** 20, isBinary: true },
   {
     title: "Requests",

@@ -12,20 +12,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
-import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystemException;
-import java.nio.file.NoSuchFileException;
 import java.util.Base64;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.StringJoiner;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /// A client for the daemon's API: Docker's Engine API, and Skein's own below `/skein/`. It keeps
@@ -51,9 +45,7 @@ public final class EngineClient implements Closeable {
 
   static final String JSON = "application/json";
 
-  private Endpoint endpoint;
-  private @Nullable Login login;
-  private final @Nullable TlsFiles tls;
+  private final Connector connector;
   private int timeoutSeconds;
   private volatile @Nullable HttpConnection connection;
   private long index;
@@ -69,20 +61,19 @@ public final class EngineClient implements Closeable {
   ///
   /// @param timeoutSeconds maximum time for an answer, from 1
   public EngineClient(Endpoint endpoint, @Nullable TlsFiles tls, int timeoutSeconds) {
-    this.endpoint = endpoint;
-    this.tls = tls;
+    this.connector = new Connector(endpoint, tls);
     this.timeoutSeconds = timeoutSeconds;
   }
 
   /// Shows a token with all further requests; null for none.
   public EngineClient with(@Nullable Login given) {
-    login = given;
+    connector.use(given);
     return this;
   }
 
   /// The daemon's address.
   public Endpoint endpoint() {
-    return endpoint;
+    return connector.endpoint();
   }
 
   /// The Raft index of the last answer: of the change made or the state read; 0 without one.
@@ -205,7 +196,7 @@ public final class EngineClient implements Closeable {
   /// Opens a connection on which the caller speaks HTTP itself, until this client is closed.
   public Duplex raw() throws IOException {
     close();
-    HttpConnection opened = connect();
+    HttpConnection opened = connector.connect();
     connection = opened;
     return new Duplex(opened.receiving(), opened.sending());
   }
@@ -365,7 +356,7 @@ public final class EngineClient implements Closeable {
     } catch (Json.SyntaxException e) {
       close();
       throw lost(
-          "The answer from " + endpoint + " is not JSON. Is this a Skein daemon?",
+          "The answer from " + endpoint() + " is not JSON. Is this a Skein daemon?",
           method,
           target,
           body,
@@ -376,13 +367,13 @@ public final class EngineClient implements Closeable {
       throw lost(
           watch.fired
               ? "The daemon at %s did not answer within %d s. It may be stopped or overloaded: look at its log."
-                  .formatted(endpoint, timeoutSeconds)
+                  .formatted(endpoint(), timeoutSeconds)
               : "The connection to the daemon at "
-                  + endpoint
+                  + endpoint()
                   + " broke: "
                   + e.getMessage()
                   + "."
-                  + plainTcpAdvice(),
+                  + connector.plainTcpAdvice(),
           method,
           target,
           body,
@@ -403,7 +394,7 @@ public final class EngineClient implements Closeable {
   private HttpConnection.Response send(Request request) throws IOException {
     HttpConnection current = connection;
     if (current == null) {
-      current = connect();
+      current = connector.connect();
       connection = current;
     }
     try {
@@ -412,82 +403,6 @@ public final class EngineClient implements Closeable {
       close();
       throw e;
     }
-  }
-
-  private HttpConnection connect() throws UnreachableException {
-    if (login != null && endpoint instanceof Endpoint.Tcp && tls == null) {
-      return connectToManager(login);
-    }
-    try {
-      return HttpConnection.open(endpoint, tls, login == null ? null : login.token());
-    } catch (IOException e) {
-      throw new UnreachableException(
-          "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
-    }
-  }
-
-  /// Tries the token's addresses in turn, or the one that the user has named.
-  private HttpConnection connectToManager(Login as) throws UnreachableException {
-    StringJoiner failures = new StringJoiner("; ");
-    for (Endpoint each : as.endpoint() == null ? List.of(endpoint) : as.endpoints()) {
-      try {
-        HttpConnection opened = HttpConnection.open(each, null, as.token());
-        endpoint = each;
-        as.reached(each);
-        return opened;
-      } catch (IOException e) {
-        failures.add(
-            each
-                + " ("
-                + (e instanceof UnknownHostException ? "no such host" : e.getMessage())
-                + ")");
-      }
-    }
-    throw new UnreachableException(
-        "Cannot connect to a manager at %s. The token was not sent. Check the cluster's --api-port and --api-name, or name a manager in SKEIN_HOST."
-            .formatted(failures),
-        null);
-  }
-
-  private String advice(IOException e) {
-    if (endpoint instanceof Endpoint.Unix) {
-      if (login != null && login.token().addresses().isEmpty() && !isDenied(e)) {
-        return "The token names no manager, because it was made while no API port was open: set"
-            + " SKEIN_HOST=tcp://MANAGER:PORT.";
-      }
-      return isDenied(e)
-          ? "You may not use this socket: run as its owner or as root."
-          : "Is the daemon running?" + DevClusterFinder.sudoAdvice();
-    }
-    if (endpoint instanceof Endpoint.Ssh) {
-      return String.valueOf(e.getMessage());
-    }
-    if (e instanceof FileSystemException file) {
-      return "The TLS file %s %s."
-          .formatted(
-              file.getFile(),
-              e instanceof NoSuchFileException ? "does not exist" : "can't be read");
-    }
-    if (e instanceof SSLException) {
-      Throwable cause = e;
-      while (cause.getCause() != null) {
-        cause = cause.getCause();
-      }
-      return "The TLS handshake failed: %s. Check that this is the port of the daemon's --api-listen, and that both sides' certificates come from one authority."
-          .formatted(cause.getMessage());
-    }
-    return "Is the daemon running? (" + e.getMessage() + ")";
-  }
-
-  private String plainTcpAdvice() {
-    return endpoint instanceof Endpoint.Tcp && tls == null && login == null
-        ? " A daemon accepts TCP only with TLS: set SKEIN_CERT_PATH, or use --tlscacert, --tlscert"
-            + " and --tlskey. For a manager's --api-port, set SKEIN_TOKEN."
-        : "";
-  }
-
-  private static boolean isDenied(IOException e) {
-    return e.getMessage() != null && e.getMessage().contains("Permission denied");
   }
 
   private ApiException refusal(HttpConnection.Response response) throws IOException {
@@ -523,7 +438,7 @@ public final class EngineClient implements Closeable {
 
   private UnreachableException unexpected(String target) {
     return new UnreachableException(
-        "The answer from " + endpoint + " to " + target + " is not what a Skein daemon sends.",
+        "The answer from " + endpoint() + " to " + target + " is not what a Skein daemon sends.",
         null);
   }
 

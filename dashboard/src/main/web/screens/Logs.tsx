@@ -113,10 +113,13 @@ function useLog(services: string[], tail: number): Log {
     let lastId = 0;
     let painter: ReturnType<typeof setTimeout> | undefined;
     let retrier: ReturnType<typeof setTimeout> | undefined;
+    const trim = (): void => {
+      next.lines = next.lines.sort((one, other) => one.time - other.time).slice(-KEPT_MAX);
+    };
     const paint = (): void => {
       painter ??= setTimeout(() => {
         painter = undefined;
-        next.lines = next.lines.sort((one, other) => one.time - other.time).slice(-KEPT_MAX);
+        trim();
         setLog({ ...next, lines: [...next.lines] });
       }, PAINT_MS);
     };
@@ -126,6 +129,8 @@ function useLog(services: string[], tail: number): Log {
     };
     const line = (made: LogLine): void => {
       next.lines.push({ ...made, id: ++lastId });
+      // A tab in the background may paint only once a minute.
+      if (next.lines.length > 2 * KEPT_MAX) trim();
       paint();
     };
     const end = (failure?: Failure): void => {

@@ -173,6 +173,19 @@ async function visitsTheOtherScreens(tab: Watcher): Promise<void> {
   await tab.page.keyboard.press("Escape");
 }
 
+async function removesOnlyAfterTheNameIsTyped(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const dialog = page.getByRole("dialog");
+  await visit(tab, "/services/broken", "Recent events");
+  await button(page, "Remove").click();
+  assert(await button(dialog, "Remove").isDisabled(), "the dialog does not wait for the name");
+  await dialog.getByLabel("Type broken to confirm").fill("broken");
+  await button(dialog, "Remove").click();
+  await page.getByRole("heading", { name: "Services", level: 1 }).waitFor();
+  await shows(page, "shop_web");
+  await page.getByRole("table").getByRole("link", { name: "broken" }).waitFor({ state: "detached" });
+}
+
 async function refusesAViewer(): Promise<void> {
   const tab = await open(await skein("dashboard", "--user", "vera"));
   const { page } = tab;
@@ -235,6 +248,7 @@ try {
     usesTheTerminal,
     showsMarkupAsText,
     visitsTheOtherScreens,
+    removesOnlyAfterTheNameIsTyped,
     refusesAViewer,
     outlivesTheLeader,
   ];

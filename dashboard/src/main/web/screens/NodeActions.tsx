@@ -17,11 +17,6 @@ const change = (node: Node, body: Partial<Schema["NodeChange"]>) =>
 
 export function NodeActions({ node }: { node: Node }): VNode {
   const { ID: id, Name, Role, State, Availability } = node;
-  const remove = async () => {
-    const answer = await call("delete", "/nodes/{id}", { id });
-    location.hash = href(["nodes"]);
-    return answer;
-  };
   return (
     <>
       <Action label="Activate" kind="primary" isOffered={Availability !== "active"}>
@@ -75,7 +70,8 @@ export function NodeActions({ node }: { node: Node }): VNode {
           title={`Remove ${Name}?`}
           command={command("node", "rm", Name)}
           confirm={Name}
-          run={remove}
+          run={() => call("delete", "/nodes/{id}", { id })}
+          leavesFor={href(["nodes"])}
           done={`Removed ${Name}.`}
         >
           <p>The node can only return by joining anew.</p>

@@ -18,11 +18,6 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
     const { Version } = await call("get", "/services/{id}", { id });
     return call("post", "/skein/v1/services/{id}/promote", { id, version: Version?.Index });
   };
-  const remove = async () => {
-    await call("delete", "/services/{id}", { id });
-    location.hash = href(["services"]);
-    return null;
-  };
   return (
     <>
       <Action label="Promote" kind="primary" isOffered={view.CanPromote}>
@@ -69,7 +64,8 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           title={`Remove ${Name}?`}
           command={command("service", "rm", Name)}
           confirm={Name}
-          run={remove}
+          run={() => call("delete", "/services/{id}", { id })}
+          leavesFor={href(["services"])}
           done={`Removed ${Name}.`}
         >
           <p>Its tasks stop, and its settings and logs are removed. Its volumes stay.</p>

@@ -199,17 +199,13 @@ function Rollback({ stack, to }: { stack: string; to?: number }): VNode {
 }
 
 function Removal({ stack }: { stack: string }): VNode {
-  const run = async () => {
-    const answer = await call("delete", "/skein/v1/stacks/{name}", { name: stack });
-    location.hash = href(["stacks"]);
-    return answer;
-  };
   return (
     <Form
       title={`Remove ${stack}?`}
       command={command("stack", "rm", stack)}
       confirm={stack}
-      run={run}
+      run={() => call("delete", "/skein/v1/stacks/{name}", { name: stack })}
+      leavesFor={href(["stacks"])}
       done={`Removed ${stack}.`}
     >
       <p>Its services stop, and its networks, configs, secrets and revisions are removed. Its volumes stay.</p>

@@ -53,10 +53,12 @@ interface FormProps {
   done?: string;
   /** A name that the user must type first, for what can't be undone. */
   confirm?: string;
+  /** Where to go after `run`, if it removes what the screen shows. */
+  leavesFor?: string;
   children?: ComponentChildren;
 }
 
-export function Form({ title, command, run, done, confirm, children }: FormProps): VNode {
+export function Form({ title, command, run, done, confirm, leavesFor, children }: FormProps): VNode {
   const { close, titleId, label, isDangerous } = useContext(Dialog);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState("");
@@ -69,6 +71,12 @@ export function Form({ title, command, run, done, confirm, children }: FormProps
     try {
       const answer = await run?.();
       const warnings = answer?.Warnings ?? [];
+      if (leavesFor) {
+        // The dialog goes with the screen, so the toast carries the warnings.
+        toast([done, ...warnings.map(sentence)].join(" "), warnings.length > 0 ? "degraded" : "healthy");
+        location.hash = leavesFor;
+        return;
+      }
       if (done) toast(done);
       if (answer?.show || warnings.length > 0) setOutcome(answer?.show ?? <Warnings texts={warnings} />);
       else close();

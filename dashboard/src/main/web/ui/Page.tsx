@@ -134,7 +134,11 @@ export function Refusal({ failure }: { failure: Failure }): VNode {
 }
 
 export function Command({ text, label = "the command" }: { text: string; label?: string }): VNode {
-  const copy = (): void => void navigator.clipboard.writeText(text).then(() => toast(`Copied ${label}.`));
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => toast(`Copied ${label}.`),
+      () => toast("The browser refused to copy. Select the text instead.", "degraded"),
+    );
   return (
     <div class="command">
       <code>{text}</code>

@@ -4,6 +4,7 @@ import type { Condition } from "../api/types";
 import { Icon } from "./Icon";
 
 const SHOWN_MS = 5000;
+const WARNING_SHOWN_MS = 20_000;
 let latest: { text: string; condition: Condition } | undefined;
 let refresh: (() => void) | undefined;
 
@@ -18,10 +19,13 @@ export function Toast(): VNode {
   refresh = () => setTicks((ticks) => ticks + 1);
   useEffect(() => {
     if (latest === undefined) return;
-    const timer = setTimeout(() => {
-      latest = undefined;
-      refresh?.();
-    }, SHOWN_MS);
+    const timer = setTimeout(
+      () => {
+        latest = undefined;
+        refresh?.();
+      },
+      latest.condition === "healthy" ? SHOWN_MS : WARNING_SHOWN_MS,
+    );
     return () => clearTimeout(timer);
   }, [latest]);
   return (

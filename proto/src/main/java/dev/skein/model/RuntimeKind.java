@@ -20,6 +20,13 @@ public enum RuntimeKind {
       "containers",
       Networks.BRIDGE,
       FileArrival.MOUNTS,
+      Set.of(Trait.IMAGE, Trait.EXEC, Trait.LOG_OPTIONS)),
+  VM(
+      "vm",
+      "a virtual machine",
+      "virtual machines",
+      Networks.BRIDGE,
+      FileArrival.MOUNTS,
       Set.of(Trait.IMAGE, Trait.EXEC, Trait.LOG_OPTIONS));
 
   /// The runtime of a task that names none.

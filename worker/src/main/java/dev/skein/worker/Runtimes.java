@@ -42,6 +42,9 @@ public final class Runtimes implements AutoCloseable {
     var runtimes = new Runtimes();
     try {
       for (var kind : RuntimeKind.values()) {
+        if (kind == RuntimeKind.VM) {
+          continue;
+        }
         var own = directory.resolve(kind.id());
         runtimes.byName.put(
             kind.id(),
@@ -52,6 +55,7 @@ public final class Runtimes implements AutoCloseable {
                   ContainerRuntime.open(
                       ContainerRuntimeConfig.of(own, directory.resolveSibling("volumes"), daemonId),
                       clock);
+              case VM -> throw new AssertionError();
             });
       }
       return runtimes;

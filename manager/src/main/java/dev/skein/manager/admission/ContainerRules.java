@@ -75,7 +75,7 @@ final class ContainerRules {
     var task = spec.getTaskTemplate();
     var runtime = RuntimeKind.of(task);
     switch (runtime) {
-      case CONTAINER -> checkContainer(spec);
+      case CONTAINER, VM -> checkContainer(spec);
       case PROCESS -> checkProcess(task.getContainerSpec());
       // With this case the compiler requires one for each runtime.
       case null -> throw new AssertionError();

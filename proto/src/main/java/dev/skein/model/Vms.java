@@ -1,0 +1,122 @@
+package dev.skein.model;
+
+import com.google.protobuf.ProtocolMessageEnum;
+import dev.skein.proto.v1.DiskBus;
+import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.NetworkCard;
+import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.VmSpec;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/// The layout of a virtual machine's image and mounts, and the defaults of its hardware. Pure.
+public final class Vms {
+  /// The directory of an image that has the disk to boot from, as its only file: KubeVirt's layout.
+  public static final String BOOT_DIRECTORY = "disk";
+
+  /// The directory of an image that has its further disks, in the order of their names.
+  public static final String DISKS_DIRECTORY = "disks";
+
+  /// The target of the volume that keeps the layers on the image's disks.
+  public static final String KEPT_TARGET = "/";
+
+  /// The beginning of the target of a volume that is a further disk. The rest is its serial number.
+  public static final String DISK_TARGET = "/dev/";
+
+  /// The beginning of the labels by which an image describes its hardware.
+  public static final String LABEL = "dev.skein.vm.";
+
+  public static final int CPUS_MAX = 255;
+  public static final long MEMORY_MIN = 32L << 20;
+  public static final long MEMORY_MAX = 4L << 40;
+
+  private static final VmSpec DEFAULTS =
+      VmSpec.newBuilder()
+          .setCpus(1)
+          .setMemoryBytes(512L << 20)
+          .setFirmware(Firmware.FIRMWARE_BIOS)
+          .setDiskBus(DiskBus.DISK_BUS_VIRTIO)
+          .setNetworkCard(NetworkCard.NETWORK_CARD_VIRTIO)
+          .build();
+
+  private Vms() {}
+
+  public static boolean isVm(TaskSpec spec) {
+    return spec.getRuntime().equals(RuntimeKind.VM.id());
+  }
+
+  /// The spec, with the image's labels and then the defaults for what it leaves unset. Throws
+  /// [IllegalArgumentException] for an invalid label.
+  public static VmSpec filled(VmSpec spec, Map<String, String> imageLabels) {
+    return DEFAULTS.toBuilder().mergeFrom(ofLabels(imageLabels)).mergeFrom(spec).build();
+  }
+
+  /// The hardware that an image's labels name. Throws [IllegalArgumentException] for an invalid
+  /// one.
+  public static VmSpec ofLabels(Map<String, String> labels) {
+    var spec = VmSpec.newBuilder();
+    labels.forEach(
+        (name, value) -> {
+          var what = "the image's label " + name;
+          switch (name) {
+            case LABEL + "cpus" -> spec.setCpus((int) number(what, value, 1, CPUS_MAX));
+            case LABEL + "memory" ->
+                spec.setMemoryBytes(number(what, value, MEMORY_MIN, MEMORY_MAX));
+            case LABEL + "firmware" -> spec.setFirmware(named(what, value, Firmware.values()));
+            case LABEL + "disk-bus" -> spec.setDiskBus(named(what, value, DiskBus.values()));
+            case LABEL + "network-card" ->
+                spec.setNetworkCard(named(what, value, NetworkCard.values()));
+            default -> {}
+          }
+        });
+    return spec.build();
+  }
+
+  /// The reverse of [#ofLabels].
+  public static Map<String, String> labels(VmSpec spec) {
+    var labels = new TreeMap<String, String>();
+    labels.put(LABEL + "cpus", Integer.toString(spec.getCpus()));
+    labels.put(LABEL + "memory", Long.toString(spec.getMemoryBytes()));
+    labels.put(LABEL + "firmware", name(spec.getFirmware()));
+    labels.put(LABEL + "disk-bus", name(spec.getDiskBus()));
+    labels.put(LABEL + "network-card", name(spec.getNetworkCard()));
+    labels.values().removeIf(value -> value.equals("0") || value.equals("unspecified"));
+    return labels;
+  }
+
+  /// The word for a firmware, bus, card or accelerator in flags, files and labels.
+  public static String name(Enum<?> value) {
+    return value.name().substring(value.name().lastIndexOf('_') + 1).toLowerCase(Locale.ROOT);
+  }
+
+  /// The reverse of [#name]. Throws [IllegalArgumentException] with the choices.
+  ///
+  /// @param what the setting, for the message
+  public static <E extends Enum<E> & ProtocolMessageEnum> E named(
+      String what, String word, E[] values) {
+    // Protobuf puts UNSPECIFIED first and UNRECOGNIZED last.
+    var choices = Arrays.asList(values).subList(1, values.length - 1);
+    return choices.stream()
+        .filter(choice -> name(choice).equalsIgnoreCase(word))
+        .findFirst()
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "%s must be one of %s"
+                        .formatted(
+                            what,
+                            choices.stream().map(Vms::name).collect(Collectors.joining(", ")))));
+  }
+
+  private static long number(String what, String text, long min, long max) {
+    var value = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
+    if (value < min || value > max) {
+      throw new IllegalArgumentException(
+          "%s must be a number from %d to %d".formatted(what, min, max));
+    }
+    return value;
+  }
+}

@@ -1,9 +1,12 @@
 package dev.skein.overlay;
 
+import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.SandboxRecord.Link;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// The network that a task or one-off container asks for.
 ///
@@ -15,6 +18,7 @@ import java.util.List;
 /// @param dnsServers answer for names outside the cluster; empty for the node's name servers
 /// @param bridges its links to the node's own bridge networks, without their names
 /// @param linkLocal with `BRIDGE`: further addresses, each accepted by `Uplinks.isLinkLocal`
+/// @param guest for a virtual machine, without its cards; else null
 public record AttachRequest(
     String id,
     Mode mode,
@@ -23,7 +27,8 @@ public record AttachRequest(
     boolean keepTargets,
     List<String> dnsServers,
     List<Link> bridges,
-    List<String> linkLocal) {
+    List<String> linkLocal,
+    @Nullable Guest guest) {
 
   /// The kind of network.
   public enum Mode {
@@ -46,7 +51,7 @@ public record AttachRequest(
     linkLocal = List.copyOf(linkLocal);
   }
 
-  /// A task's request: only one-off containers have the other parts.
+  /// The request of a process or a service's container.
   public AttachRequest(
       String id,
       Mode mode,
@@ -54,6 +59,24 @@ public record AttachRequest(
       List<PortConfig> ports,
       boolean keepTargets,
       List<String> dnsServers) {
-    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of());
+    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null);
+  }
+
+  /// This request for a virtual machine.
+  public AttachRequest forGuest(Guest machine) {
+    return new AttachRequest(
+        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, machine);
+  }
+
+  /// This request of a virtual machine on the target of its migration. The task gets its ports and
+  /// cards, but no part in its overlay networks before [TaskNetwork#activate].
+  ///
+  /// @param source the data path address of the node that it comes from
+  public AttachRequest arriving(String migrationId, String source) {
+    return forGuest(
+        Objects.requireNonNull(guest, "only virtual machines migrate").toBuilder()
+            .setStage(Guest.Stage.STAGE_ARRIVING)
+            .setPrevious(Guest.Relay.newBuilder().setMigrationId(migrationId).setPeer(source))
+            .build());
   }
 }

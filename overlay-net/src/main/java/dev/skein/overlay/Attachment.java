@@ -2,6 +2,7 @@ package dev.skein.overlay;
 
 import dev.skein.model.Ports;
 import dev.skein.overlay.dns.NameServer;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.PortConfig;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -17,18 +18,24 @@ import org.jspecify.annotations.Nullable;
 ///     listens on that, or on the target if it has a namespace
 /// @param namespace the file of the task's own network namespace; null on the node's network
 /// @param addresses the task's own in its networks, without prefix length
+/// @param cards a virtual machine's; none for other tasks
 public record Attachment(
-    String address, List<PortConfig> ports, @Nullable Path namespace, List<String> addresses) {
+    String address,
+    List<PortConfig> ports,
+    @Nullable Path namespace,
+    List<String> addresses,
+    List<GuestCard> cards) {
 
   /// Copies the lists.
   public Attachment {
     ports = List.copyOf(ports);
     addresses = List.copyOf(addresses);
+    cards = List.copyOf(cards);
   }
 
   /// An attachment to the node's own network.
   public Attachment(String address, List<PortConfig> ports) {
-    this(address, ports, null, List.of());
+    this(address, ports, null, List.of(), List.of());
   }
 
   /// The name servers that replace the node's; none on the node's network.

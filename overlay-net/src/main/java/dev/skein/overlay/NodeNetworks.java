@@ -249,7 +249,8 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
             .map(port -> port.toBuilder().setTaskAddr(uplink.orElse("")).build())
             .toList(),
         sandbox.namespace().file(),
-        Stream.concat(overlays, uplink.filter(_ -> record.getBridged()).stream()).toList());
+        Stream.concat(overlays, uplink.filter(_ -> record.getBridged()).stream()).toList(),
+        record.getGuest().getCardsList());
   }
 
   @Override

@@ -2,10 +2,12 @@ package dev.skein.overlay;
 
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.PortConfig;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/// Attaches tasks to the networks of their node. Thread-safe; only [#attach] blocks.
+/// Attaches tasks to the networks of their node. Thread-safe; only [#attach] and the steps of
+/// a migration block.
 public interface TaskNetwork {
 
   /// Assigns the task's addresses and ports before it starts. A target that is published on several
@@ -24,6 +26,28 @@ public interface TaskNetwork {
   /// The attachment of a task that has a namespace of its own.
   default Optional<Attachment> ownNetwork(String taskId) {
     return Optional.empty();
+  }
+
+  /// On the source of a migration, while the guest is paused: the connections that the target must
+  /// know. At most 8 MiB.
+  default byte[] exportFlows(String taskId) throws IOException {
+    return new byte[0];
+  }
+
+  /// On the target, after [#attach] with [AttachRequest#arriving] and before [#activate]: takes the
+  /// source's [#exportFlows]. It can be repeated.
+  default void importFlows(String taskId, byte[] flows) throws IOException {}
+
+  /// On the target, once the switch is committed: connects the task to its overlay networks. It can
+  /// be repeated, also after [#adopt].
+  default void activate(String taskId) throws IOException {}
+
+  /// On the source, once the switch is committed, in place of [#detach]: releases the task, but
+  /// relays its connections through this node for as long as they last. It can be repeated.
+  ///
+  /// @param target the data path address of the task's new node
+  default void handOver(String taskId, String migrationId, String target) throws IOException {
+    detach(taskId);
   }
 
   /// Takes the next part of the managers' updates.

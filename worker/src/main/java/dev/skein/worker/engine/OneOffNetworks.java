@@ -63,7 +63,8 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
                   false,
                   host.getDnsList(),
                   given.bridges,
-                  ContainerEndpoints.linkLocal(wanted)));
+                  ContainerEndpoints.linkLocal(wanted),
+                  null));
     }
     var namespace = attached.namespace();
     return new Joined(

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime;
 
 import com.google.protobuf.ByteString;
+import dev.skein.proto.v1.GuestCard;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,7 +23,15 @@ public record Provisions(
   /// @param namespace its file
   /// @param nameServers replace all others in `resolv.conf`, unless empty
   /// @param addresses the task's, without prefix length; `/etc/hosts` gives them its hostname
-  public record Network(Path namespace, List<String> nameServers, List<String> addresses) {}
+  /// @param cards a virtual machine's, whose tap devices are in the namespace
+  public record Network(
+      Path namespace, List<String> nameServers, List<String> addresses, List<GuestCard> cards) {
+
+    /// The network of a container or a process.
+    public Network(Path namespace, List<String> nameServers, List<String> addresses) {
+      this(namespace, nameServers, addresses, List.of());
+    }
+  }
 
   /// A file or directory of the node in the task. It replaces a mount with the same target.
   ///

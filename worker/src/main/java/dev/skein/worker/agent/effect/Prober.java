@@ -1,6 +1,7 @@
 package dev.skein.worker.agent.effect;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.overlay.Attachment;
 import dev.skein.proto.v1.PortConfig;
@@ -131,8 +132,10 @@ public final class Prober {
         words.isEmpty() ? ports.getFirst().getTargetPort() : Integer.parseInt(words.getFirst());
     var own = ownNetwork.apply(task.id());
     if (own.isPresent()) {
+      var guest = own.get().cards().stream().map(card -> Networks.bare(card.getAddresses(0)));
       return new InetSocketAddress(
-          own.get().addresses().stream().findFirst().orElse("127.0.0.1"), wanted);
+          Stream.concat(guest, own.get().addresses().stream()).findFirst().orElse("127.0.0.1"),
+          wanted);
     }
     var assigned =
         ports.stream()

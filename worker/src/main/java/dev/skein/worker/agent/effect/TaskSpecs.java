@@ -8,6 +8,7 @@ import dev.skein.model.RuntimeKind;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Attachment;
+import dev.skein.proto.v1.Guest;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Provisions;
@@ -64,14 +65,24 @@ final class TaskSpecs {
     } else if (joins.test(Networks.BRIDGE)) {
       mode = Mode.BRIDGE;
     }
-    return new AttachRequest(
-        task.id(),
-        mode,
-        task.assignment().getTask().getAttachmentsList(),
-        task.assignment().getPortsList(),
-        // Images are made to listen where their makers chose.
-        runtime.hasImage(),
-        spec.getContainerSpec().getDnsConfig().getNameserversList());
+    var request =
+        new AttachRequest(
+            task.id(),
+            mode,
+            task.assignment().getTask().getAttachmentsList(),
+            task.assignment().getPortsList(),
+            // Images are made to listen where their makers chose.
+            runtime.hasImage(),
+            spec.getContainerSpec().getDnsConfig().getNameserversList());
+    if (runtime != RuntimeKind.VM) {
+      return request;
+    }
+    var hostname = spec.getContainerSpec().getHostname();
+    return request.forGuest(
+        Guest.newBuilder()
+            .setHostname(hostname.isEmpty() ? Networks.shortId(task.id()) : hostname)
+            .addAllSearchDomains(spec.getContainerSpec().getDnsConfig().getSearchList())
+            .build());
   }
 
   /// What follows from the task's attachment. The runtime keeps the assignment, with the ports that
@@ -93,7 +104,8 @@ final class TaskSpecs {
         noted.build().toByteString(),
         namespace == null
             ? null
-            : new Provisions.Network(namespace, attached.nameServers(), attached.addresses()),
+            : new Provisions.Network(
+                namespace, attached.nameServers(), attached.addresses(), attached.cards()),
         List.of());
   }
 

@@ -158,6 +158,7 @@ class RolesTest {
       user.list user.remove user.update view.drain volume.create volume.inspect volume.list
       volume.prune volume.remove volume.move volume.discard volume-job.cancel volume.backup
       volume.restore volume.snapshots repository.create repository.update repository.remove
+      task.migrate
       """;
 
   /// Everybody gets 501.

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The things that only one object may hold at a time: addresses, VXLAN ids, subnets of the pool,
-/// routes, and the volumes that a job works on.
+/// routes, and the volumes and the task that a job works on.
 ///
 /// An object's claims follow from its fields, so nothing can leak. The state indexes them (see
 /// [ClusterState#claims]) and refuses a change that claims something twice.
@@ -50,6 +50,9 @@ public final class Claims {
   public static String volume(String nodeId, String name) {
     return VOLUMES + nodeId + " " + name;
   }
+
+  /// The prefix of the claims of unfinished migrations. A task's id completes it.
+  public static final String MIGRATIONS = VOLUMES + "task=";
 
   /// The claim of a restore to a lost node's volume. The jobs that wait for that node don't keep it
   /// from beginning.
@@ -123,6 +126,9 @@ public final class Claims {
       return List.of();
     }
     var claims = new LinkedHashSet<String>();
+    if (!isDone && !job.getTaskId().isEmpty()) {
+      claims.add(MIGRATIONS + job.getTaskId());
+    }
     var source = job.getSourceNodeId();
     for (var name : job.getVolumesList()) {
       if (!isDone && !source.isEmpty()) {

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusChange;
 import dev.skein.proto.v1.Version;
+import dev.skein.proto.v1.VolumeJobPhase;
 import org.jspecify.annotations.Nullable;
 
 /// Task states only move forward. Tasks are the most numerous objects, up to a million, and change
@@ -63,7 +64,7 @@ final class TaskKind extends Kind<Task> {
       return null;
     }
     if (before != null) {
-      return notForward(before, after);
+      return notForward(before, after, editor);
     }
     if (editor.get(Kinds.SERVICE, after.getServiceId()) == null) {
       return "task %s is of service %s, which does not exist"
@@ -74,7 +75,7 @@ final class TaskKind extends Kind<Task> {
         : "task %s cannot be desired to be %s".formatted(after.getId(), after.getDesiredState());
   }
 
-  private static @Nullable String notForward(Task before, Task after) {
+  private static @Nullable String notForward(Task before, Task after, StateEditor editor) {
     var from = before.getStatus().getState();
     var to = after.getStatus().getState();
     if (from != to && !TaskStates.mayBecome(from, to)) {
@@ -90,10 +91,22 @@ final class TaskKind extends Kind<Task> {
         || before.getSlot() != after.getSlot()) {
       return "task %s cannot change its service or slot".formatted(before.getId());
     }
-    if (!before.getNodeId().isEmpty() && !before.getNodeId().equals(after.getNodeId())) {
+    if (!before.getNodeId().isEmpty()
+        && !before.getNodeId().equals(after.getNodeId())
+        && !migrates(before, after, editor)) {
       return "task %s cannot leave node %s".formatted(before.getId(), before.getNodeId());
     }
     return null;
+  }
+
+  /// Whether the task follows its migration, which must have switched earlier in the change set.
+  private static boolean migrates(Task before, Task after, StateEditor editor) {
+    var job = editor.get(Kinds.VOLUME_JOB, after.getMigrationId());
+    return job != null
+        && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING
+        && job.getTaskId().equals(before.getId())
+        && job.getSourceNodeId().equals(before.getNodeId())
+        && job.getTargetNodeId().equals(after.getNodeId());
   }
 
   @Override

@@ -54,7 +54,7 @@ final class CommandTree {
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
             new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
-            new Entry("task", "Inspect tasks", TaskInspection::group),
+            new Entry("task", "Inspect and migrate tasks", TaskInspection::group),
             new Entry("image", "Manage the images of this node", ImageCommands::group),
             new Entry("user", "Manage users and their roles", UserCommands::group),
             new Entry("token", "Manage the tokens of users", TokenCommands::group),

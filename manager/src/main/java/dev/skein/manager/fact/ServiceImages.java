@@ -44,6 +44,11 @@ public final class ServiceImages {
   public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
     return Optional.ofNullable(state.task(taskId))
         .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
+        .or(
+            () ->
+                Migrations.arrivingOn(state, nodeId)
+                    .filter(task -> task.getId().equals(taskId))
+                    .findAny())
         .flatMap(task -> auth(state.service(task.getServiceId()), task))
         .orElse(RegistryAuth.getDefaultInstance());
   }

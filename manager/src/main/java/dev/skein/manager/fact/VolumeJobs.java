@@ -117,7 +117,7 @@ public final class VolumeJobs {
   public static boolean hasCreated(ClusterState state, Task task, String nodeId) {
     return state.objects(Kinds.VOLUME_JOB).values().stream()
         .filter(job -> nodeId.equals(job.getSourceNodeId()) || nodeId.equals(job.getTargetNodeId()))
-        .filter(job -> isFinished(job) && stopsTasks(job))
+        .filter(job -> isFinished(job) && stopsTasks(job) && !Migrations.is(job))
         .filter(job -> Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
         .filter(job -> Times.compare(task.getCreatedAt(), job.getUpdatedAt()) <= 0)
         .anyMatch(job -> concerns(state, job, task));
@@ -165,14 +165,17 @@ public final class VolumeJobs {
 
   /// For example `the move of volume data to node w2 (job ID)`.
   public static String describe(ClusterState state, VolumeJob job) {
-    return "the %s of volume %s%s (job %s)"
+    var volumes = String.join(", ", job.getVolumesList());
+    return "the %s%s (job %s)"
         .formatted(
             switch (job.getType()) {
-              case VOLUME_JOB_TYPE_BACKUP -> "backup";
-              case VOLUME_JOB_TYPE_RESTORE -> "restore";
-              case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED -> "move";
+              case VOLUME_JOB_TYPE_MIGRATION ->
+                  "migration of " + Migrations.name(state, job.getTaskId());
+              case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
+              case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
+              case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->
+                  "move of volume " + volumes;
             },
-            String.join(", ", job.getVolumesList()),
             job.getTargetNodeId().isEmpty()
                 ? ""
                 : " to node " + nodeName(state, job.getTargetNodeId()),

@@ -2,6 +2,7 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
@@ -116,6 +117,10 @@ final class Events {
             .putAttributes("name", String.join(",", job.getVolumesList()))
             .putAttributes("job", word(job.getType(), "VOLUME_JOB_TYPE_"))
             .putAttributes("state", word(job.getPhase(), "VOLUME_JOB_PHASE_"));
+    if (Migrations.is(job)) {
+      event.putAttributes("name", Migrations.name(commit.after(), job.getTaskId()));
+      event.putAttributes("task.id", job.getTaskId());
+    }
     return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
         ? event.putAttributes("err", job.getMessage())
         : event;
@@ -220,6 +225,9 @@ final class Events {
       var diff = new Diff<>(event, before, after);
       diff.add("state", Events::state);
       diff.add("desiredstate", Events::desired);
+      if (!before.getMigrationId().equals(after.getMigrationId())) {
+        diff.add("node.id", Task::getNodeId);
+      }
       if (event.getAttributesCount() == states) {
         return null;
       }

@@ -84,7 +84,7 @@ public final class Redaction {
           VirtualIp network_id addr
           VolumeBackupConfig repository schedule timezone
           VolumeClaim service volume
-          VolumeJob volumes source_node_id target_node_id origin backup_service
+          VolumeJob volumes source_node_id target_node_id origin backup_service task_id
           VolumeOptions seed_image
           VolumeSnapshot id volume node replicas swarm repository
           """

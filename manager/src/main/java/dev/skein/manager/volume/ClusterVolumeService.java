@@ -5,18 +5,23 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.volume.VolumeJobRules;
+import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.manager.sight.Sight;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
 import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.UserRole;
@@ -43,8 +48,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Lists the volumes of all nodes and their jobs, and begins moves. Only the leader can serve it.
-/// Each call blocks its own virtual thread.
+/// Lists the volumes of all nodes and their jobs, and begins moves and migrations. Only the leader
+/// can serve it. Each call blocks its own virtual thread.
 public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolumesImplBase {
   /// For a node that measures or deletes many files.
   private static final Duration PATIENCE = Duration.ofMinutes(10);
@@ -129,6 +134,56 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         .addJobs(JobStatuses.of(state, job))
         .addAllWarnings(MoveRules.warnings(job, name))
         .build();
+  }
+
+  @Override
+  public void migrate(MigrateTaskRequest request, StreamObserver<VolumeJobList> caller) {
+    Answer.to(caller, () -> migrate(request));
+  }
+
+  private VolumeJobList migrate(MigrateTaskRequest request)
+      throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_ADMIN);
+    var state = read();
+    var task = ExecTarget.find(Sight.all(state), request.getTask());
+    var named = state.serviceByName(request.getTask());
+    if (named != null
+        && state.tasksOfService(named.getId()).stream().filter(TaskStates::isLive).count() > 1) {
+      throw Rejection.invalid(
+          "service %s has several tasks: name one, as in %s",
+          request.getTask(), Migrations.name(state, task.getId()));
+    }
+    var to = request.getTo().isEmpty() ? "" : Lookup.node(state, request.getTo()).getId();
+    var asked = request.toBuilder().setTask(task.getId()).setTo(to);
+    var tasks = new TaskFactory(ids);
+    var migration = new TaskMigration(asked.build(), ids.next(), 0, tasks, clock.instant());
+    var decided = migration.decide(state);
+    var job = decided.changes().getFirst().getCreate().getVolumeJob();
+    if (job.getVolumesCount() > 0) {
+      var measured = inventory(Lookup.node(state, job.getSourceNodeId()), job.getVolumesList());
+      var room = inventory(Lookup.node(state, job.getTargetNodeId()), List.of());
+      var bytes = MoveRules.bytes(read(), job, measured, room);
+      asked.setTo(job.getTargetNodeId());
+      migration = new TaskMigration(asked.build(), job.getId(), bytes, tasks, clock.instant());
+    }
+    decided =
+        request.getDryRun() ? migration.decide(state) : mutations.commit(migration).admitted();
+    var created = decided.changes().getFirst().getCreate();
+    var answer = VolumeJobList.newBuilder().addAllWarnings(decided.warnings());
+    if (created.hasTask()) {
+      answer
+          .getReplacementBuilder()
+          .setTaskId(decided.id())
+          .setTask(Migrations.name(state, task.getId()))
+          .setSource(VolumeJobs.nodeName(state, task.getNodeId()))
+          .setTarget(VolumeJobs.nodeName(state, created.getTask().getNodeId()));
+      return answer.build();
+    }
+    job = created.getVolumeJob();
+    if (!Migrations.is(job)) {
+      answer.addAllWarnings(MoveRules.warnings(job, job.getVolumes(0)));
+    }
+    return answer.addJobs(JobStatuses.of(state, job)).build();
   }
 
   private VolumeInventory inventory(Node node, List<String> measure)

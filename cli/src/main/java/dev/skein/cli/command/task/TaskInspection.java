@@ -1,5 +1,6 @@
 package dev.skein.cli.command.task;
 
+import dev.skein.cli.command.volume.MigrateCommand;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -12,8 +13,13 @@ public final class TaskInspection {
 
   public static Group group() {
     return new Group(
-        "Inspect tasks. `skein service ps` and `skein node ps` list them.",
-        List.of(new Entry("inspect", "Show everything about tasks", TaskInspection::leaf)));
+        "Inspect and migrate tasks. `skein service ps` and `skein node ps` list them.",
+        List.of(
+            new Entry("inspect", "Show everything about tasks", TaskInspection::leaf),
+            new Entry(
+                "migrate",
+                "Move a running virtual machine to another node",
+                MigrateCommand::leaf)));
   }
 
   private static Leaf leaf() {

@@ -144,7 +144,8 @@ final class JobProgress {
     var job = status.getJob();
     return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE
         && !job.getSourceNodeId().equals(status.getSource())
-        && !job.getTargetNodeId().isEmpty();
+        && !job.getTargetNodeId().isEmpty()
+        && job.getVolumesCount() > 0;
   }
 
   private static boolean hasRetired(VolumeJob job) {
@@ -167,6 +168,9 @@ final class JobProgress {
     }
     if (leavesOldCopy(status)) {
       sayOldCopies(status);
+    }
+    if (job.hasPause()) {
+      say("The guest was paused for %d ms.".formatted(Times.duration(job.getPause()).toMillis()));
     }
     if (!job.getMessage().isEmpty()) {
       context.warn(job.getMessage());

@@ -30,8 +30,15 @@ final class JobWords {
     return LetterCase.lower(constant.name().substring(constant.name().lastIndexOf('_') + 1));
   }
 
+  /// The volumes, or the machine of a migration.
   static String volumes(VolumeJobStatus status) {
-    return String.join(", ", status.getJob().getVolumesList());
+    return migrates(status)
+        ? status.getTask()
+        : String.join(", ", status.getJob().getVolumesList());
+  }
+
+  static boolean migrates(VolumeJobStatus status) {
+    return status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
   }
 
   /// As `move of data`.
@@ -45,8 +52,8 @@ final class JobWords {
     told = told.isEmpty() ? status.getJob().getMessage() : told;
     var phase =
         switch (status.getJob().getPhase()) {
-          case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
-          case VOLUME_JOB_PHASE_DONE -> "starting the tasks";
+          case VOLUME_JOB_PHASE_STOPPING -> migrates(status) ? "sealing" : "stopping the tasks";
+          case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
           default -> word(status.getJob().getPhase());
         };
     if (told.startsWith(phase)) {
@@ -67,14 +74,17 @@ final class JobWords {
 
   /// As `data (2GiB) from w1 to w2`.
   static String move(VolumeJobStatus status) {
-    var size = Human.bytes(status.getJob().getBytes());
-    return "%s (%s) from %s to %s"
+    var size = migrates(status) ? "" : " (%s)".formatted(Human.bytes(status.getJob().getBytes()));
+    return "%s%s from %s to %s"
         .formatted(volumes(status), size, status.getSource(), status.getTarget());
   }
 
   /// The lines for a job that is done.
   static List<String> result(VolumeJobStatus status, Instant now) {
     var job = status.getJob();
+    if (migrates(status)) {
+      return List.of("Migrated %s.".formatted(move(status)));
+    }
     if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
       return List.of("Moved %s.".formatted(move(status)));
     }

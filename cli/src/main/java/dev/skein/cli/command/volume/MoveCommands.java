@@ -38,7 +38,7 @@ final class MoveCommands {
   private static final Naming JOBS = new Naming(JOBS_ROUTE, "Job.ID");
 
   /// Measuring or deleting many files takes long.
-  private static final int PATIENCE_SECONDS = 900;
+  static final int PATIENCE_SECONDS = 900;
 
   private MoveCommands() {}
 
@@ -95,8 +95,8 @@ final class MoveCommands {
   static Leaf jobs() {
     return Leaf.of(
             "[OPTIONS] [JOB]",
-            "List the moves, backups and restores of volumes, the newest first, or follow one of"
-                + " them to its end.")
+            "List the moves, backups and restores of volumes and the migrations of machines, the"
+                + " newest first, or follow one of them to its end.")
         .flags(Filters.FORMAT, Filters.QUIET, Filters.NO_TRUNC)
         .naming(JOBS)
         .examples("skein volume jobs", "skein volume jobs 3k9x")
@@ -122,7 +122,7 @@ final class MoveCommands {
                 "ID")
             .field("ID", each -> Human.id(each.getJob().getId(), full))
             .field("Type", each -> JobWords.word(each.getJob().getType()))
-            .field("Volumes", each -> String.join(",", each.getJob().getVolumesList()))
+            .field("Volumes", each -> JobWords.volumes(each).replace(", ", ","))
             .field("From", VolumeJobStatus::getSource)
             .field("To", VolumeJobStatus::getTarget)
             .field("Phase", each -> JobWords.word(each.getJob().getPhase()))
@@ -142,8 +142,8 @@ final class MoveCommands {
   static Leaf cancel() {
     return Leaf.of(
             "JOB [JOB...]",
-            "Undo moves, backups or restores that have not switched to the new copy yet. Their"
-                + " tasks go on with the volumes that they had.")
+            "Undo moves, migrations, backups or restores that have not switched to the new copy"
+                + " yet. Their tasks go on with the volumes that they had.")
         .naming(JOBS)
         .examples("skein volume cancel 3k9x")
         .calls(

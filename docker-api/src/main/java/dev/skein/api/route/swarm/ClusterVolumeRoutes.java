@@ -13,6 +13,7 @@ import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
 import dev.skein.proto.v1.ClusterVolumesGrpc.ClusterVolumesBlockingV2Stub;
 import dev.skein.proto.v1.DiscardVolumeRequest;
+import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
@@ -22,7 +23,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
-/// `/skein/v1/volumes` and `/skein/v1/volume-jobs`: the volumes of all nodes, and their moves.
+/// `/skein/v1/volumes` and `/skein/v1/volume-jobs`: the volumes of all nodes, their moves, and the
+/// migrations of tasks.
 public record ClusterVolumeRoutes(ControlClient control) {
   /// Longer than the leader waits for a node that measures or deletes many files.
   private static final int PATIENCE_MINUTES = 12;
@@ -34,6 +36,9 @@ public record ClusterVolumeRoutes(ControlClient control) {
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
             .takes(MoveVolumeRequest.class)
             .answers(VolumeJobList.class, this::move),
+        operation("POST /skein/v1/tasks/{id}/migrate", "task.migrate", ADMIN)
+            .takes(MigrateTaskRequest.class)
+            .answers(VolumeJobList.class, this::migrate),
         operation("GET /skein/v1/volume-jobs", "volume-job.list", VIEW)
             .answers(
                 VolumeJobList.class,
@@ -58,6 +63,11 @@ public record ClusterVolumeRoutes(ControlClient control) {
   private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {
     var asked = request.body().toBuilder().setName(request.parameter("name")).build();
     return call(leader -> patient(leader).move(asked));
+  }
+
+  private VolumeJobList migrate(ApiRequest<MigrateTaskRequest> request) throws StatusException {
+    var asked = request.body().toBuilder().setTask(request.parameter("id")).build();
+    return call(leader -> patient(leader).migrate(asked));
   }
 
   private void discard(ApiRequest<?> request) throws StatusException {

@@ -2,6 +2,7 @@ package dev.skein.manager.plan.rearrange;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 
@@ -26,7 +28,7 @@ public final class Movable {
   }
 
   /// Whether a task on another node may take over from this one now.
-  static boolean isMovable(Task task, ClusterState state) {
+  public static boolean isMovable(Task task, ClusterState state) {
     if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
         || !TaskStates.wantsToRun(task)
         || task.getSlot() == 0
@@ -62,6 +64,17 @@ public final class Movable {
         .setFromNodeId(task.getNodeId())
         .setToNodeId(toNodeId)
         .build();
+  }
+
+  /// The task that starts on another node, and then takes over from this one.
+  public static Task.Builder successor(
+      TaskFactory tasks, Service service, Task task, String toNodeId, Instant now) {
+    return tasks
+        .create(service, Slot.of(task), task.getSpecVersion(), TaskState.TASK_STATE_RUNNING, now)
+        .setNodeId(toNodeId)
+        .setMovedFrom(task.getId())
+        .setRestarts(task.getRestarts())
+        .setRestartStreak(task.getRestartStreak());
   }
 
   /// The nodes that are ready and active.

@@ -232,18 +232,7 @@ final class Progress {
       return "the node that it was to go to cannot take it now";
     }
     plan.create(
-        tasks
-            .create(
-                revisions.service(),
-                slot(move),
-                task.getSpecVersion(),
-                TaskState.TASK_STATE_RUNNING,
-                now)
-            .setNodeId(move.getToNodeId())
-            .setMovedFrom(task.getId())
-            .setRestarts(task.getRestarts())
-            .setRestartStreak(task.getRestartStreak())
-            .build());
+        Movable.successor(tasks, revisions.service(), task, move.getToNodeId(), now).build());
     board.add(task, move.getToNodeId());
     underWay.add(task.getId());
     return null;

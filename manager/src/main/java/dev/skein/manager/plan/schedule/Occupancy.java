@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.TaskContent;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.model.TaskStates;
@@ -13,6 +14,7 @@ import dev.skein.state.Revisions;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
@@ -39,6 +41,8 @@ final class Occupancy {
   private final Map<NodeUse.Group, Requirements> requirements = new HashMap<>();
   // Tasks that are accounted as they were placed, not as they are in the state; by id.
   private final Map<String, Task> planned = new HashMap<>();
+  // The machines that migrate, as they are accounted on their targets.
+  private List<Task> arriving = List.of();
   private boolean roomMade;
 
   /// Moves on to another state.
@@ -53,7 +57,11 @@ final class Occupancy {
       planned.clear();
       waiting.clear();
       requirements.clear();
+      arriving = List.of();
     }
+    arriving.forEach(task -> account(task, state, -1));
+    arriving = Migrations.arriving(next);
+    arriving.forEach(task -> account(task, next, 1));
     for (var id : dirty.tasks()) {
       var placed = planned.remove(id);
       move(placed != null ? placed : state.task(id), next.task(id), next);
@@ -115,6 +123,7 @@ final class Occupancy {
     for (var task : at.tasksOfNode(nodeId)) {
       account(task, at, 1);
     }
+    Migrations.arrivingOn(at, nodeId).forEach(task -> account(task, at, 1));
   }
 
   /// Whether the last move may have freed room on a node.

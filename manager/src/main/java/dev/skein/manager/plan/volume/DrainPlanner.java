@@ -44,7 +44,7 @@ public final class DrainPlanner implements Planner {
 
   static final Duration PAUSE = Duration.ofSeconds(10);
 
-  private static final int REFUSALS_MAX = 3;
+  static final int REFUSALS_MAX = 3;
   private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 
   private final IdSource ids;

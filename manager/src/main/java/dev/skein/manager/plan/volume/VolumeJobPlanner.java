@@ -10,6 +10,7 @@ import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
@@ -121,6 +122,10 @@ public final class VolumeJobPlanner implements Planner {
     void look(VolumeJob job) {
       if (job.getPhase() == VOLUME_JOB_PHASE_SWITCHING) {
         switchOver(job);
+        return;
+      }
+      if (Migrations.is(job)) {
+        MigrationSteps.plan(state, job, now, plan);
         return;
       }
       var reason = loss(job);
@@ -319,8 +324,10 @@ public final class VolumeJobPlanner implements Planner {
       } else if (VolumeJobs.isLost(state, target)) {
         // The replicas wait for it as for any node with their data, and a restore can free them.
         var message =
-            "node %s was lost just after the switch; the replicas can only start there"
-                .formatted(VolumeJobs.nodeName(state, target));
+            "node %s was lost just after the switch%s"
+                .formatted(
+                    VolumeJobs.nodeName(state, target),
+                    job.getVolumesCount() == 0 ? "" : "; the replicas can only start there");
         plan.update(done.setMessage(message).build());
       }
     }

@@ -1,20 +1,29 @@
 package dev.skein.manager.plan.volume;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a job may begin or be cancelled. Of two jobs for one volume that were allowed at
@@ -23,12 +32,14 @@ public final class VolumeJobRules {
   private final ClusterState state;
   private final Instant now;
   private final VolumeTargets targets;
+  private final List<VolumeJob> migrations;
   private int begun;
 
   public VolumeJobRules(ClusterState state, Instant now) {
     this.state = state;
     this.now = now;
     this.targets = new VolumeTargets(state);
+    this.migrations = new ArrayList<>(Migrations.unfinished(state));
   }
 
   /// Chooses targets. It counts the jobs that were begun here.
@@ -82,6 +93,78 @@ public final class VolumeJobRules {
     }
     begun++;
     return job;
+  }
+
+  /// A new live migration, to be created in the state. This is the one answer to whether a machine
+  /// can migrate to a node now. Only the free disk space is not in the state.
+  ///
+  /// @param draft has the id and the settings. Without a target, the best one is chosen
+  /// @param avoided nodes to choose only if no other can take the machine
+  /// @throws Rejection with a sentence for users
+  public VolumeJob migrate(VolumeJob.Builder draft, Task task, List<String> avoided)
+      throws Rejection {
+    var group = Migrations.group(state, task);
+    var refusal =
+        draft.getTargetNodeId().isEmpty()
+            ? MigrationRules.whyNot(state, task)
+            : MigrationRules.obstacle(state, task);
+    if (refusal == null) {
+      refusal = busy(task, task.getNodeId());
+    }
+    if (refusal == null && draft.getTargetNodeId().isEmpty()) {
+      Predicate<Node> isFree = node -> busy(task, node.getId()) == null;
+      var best =
+          targets.best(group, Migrations.TYPE, isFree.and(node -> !avoided.contains(node.getId())));
+      best = best == null ? targets.best(group, Migrations.TYPE, isFree) : best;
+      if (best == null) {
+        refusal = refusals(task, group);
+      } else {
+        draft.setTargetNodeId(best.getId());
+      }
+    }
+    refusal = refusal == null ? busy(task, draft.getTargetNodeId()) : refusal;
+    if (refusal != null) {
+      throw Rejection.precondition(
+          "%s can't migrate: %s", Migrations.name(state, task.getId()), refusal);
+    }
+    var job = begin(draft.setType(Migrations.TYPE).setTaskId(task.getId()), group);
+    migrations.add(job);
+    return job;
+  }
+
+  /// Why the node can't begin a migration of the task now; null if it can.
+  private @Nullable String busy(Task task, String nodeId) {
+    var name = VolumeJobs.nodeName(state, nodeId);
+    if (migrations.stream().filter(job -> VolumeJobs.hasWork(job, nodeId)).count()
+        >= MigrationRules.PER_NODE_MAX) {
+      return "node %s has its limit of %d migrations at a time"
+          .formatted(name, MigrationRules.PER_NODE_MAX);
+    }
+    for (var job : Migrations.of(state, task.getId())) {
+      // A node that is lost has no part in the next migration, and may never return.
+      for (var id : List.of(job.getSourceNodeId(), job.getTargetNodeId())) {
+        if (VolumeJobs.hasWork(job, id) && !VolumeJobs.isLost(state, id)) {
+          return "node %s has not finished %s"
+              .formatted(VolumeJobs.nodeName(state, id), VolumeJobs.describe(state, job));
+        }
+      }
+    }
+    return null;
+  }
+
+  private String refusals(Task task, VolumeGroup group) {
+    return state.nodes().values().stream()
+        .filter(node -> !node.getId().equals(task.getNodeId()))
+        .sorted(Comparator.comparing(node -> MigrationRules.misfit(state, task, node) != null))
+        .limit(DrainPlanner.REFUSALS_MAX)
+        .map(
+            node -> {
+              var refusal = targets.refusal(group, node, Migrations.TYPE);
+              return refusal == null
+                  ? busy(task, node.getId())
+                  : NodeNames.of(node) + ": " + refusal;
+            })
+        .collect(Collectors.joining("; ", "no node can take it now (", ")"));
   }
 
   /// The job as it is cancelled.
@@ -146,6 +229,7 @@ public final class VolumeJobRules {
   /// Whether the job gives its volumes to a node that did not have them.
   static boolean changesNode(VolumeJob job) {
     return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+        || Migrations.is(job)
         || (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
             && !job.getTargetNodeId().equals(job.getSourceNodeId()));
   }
@@ -171,10 +255,12 @@ public final class VolumeJobRules {
     var refusal = target == null ? "it was removed" : targets.refusal(group, target, job.getType());
     return refusal == null
         ? null
-        : "node %s can't take volume %s: %s"
+        : "node %s can't take %s: %s"
             .formatted(
                 VolumeJobs.nodeName(state, job.getTargetNodeId()),
-                String.join(", ", job.getVolumesList()),
+                Migrations.is(job)
+                    ? Migrations.name(state, job.getTaskId())
+                    : "volume " + String.join(", ", job.getVolumesList()),
                 refusal);
   }
 }

@@ -1,9 +1,11 @@
 package dev.skein.manager.plan.volume;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.claim.ClaimPlanner;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Features;
@@ -52,9 +54,18 @@ public final class VolumeTargets {
       if (!job.getId().equals(ownJobId)
           && !target.isEmpty()
           && !target.equals(job.getSourceNodeId())) {
-        reserve(VolumeGroup.of(state, job.getSourceNodeId(), job.getVolumesList()), target);
+        var group = VolumeGroup.of(state, job.getSourceNodeId(), job.getVolumesList());
+        if (Migrations.is(job)) {
+          // The board counts the machine itself.
+          coming.computeIfAbsent(target, _ -> new ArrayList<>()).add(group);
+        } else {
+          reserve(group, target);
+        }
       }
     }
+    Migrations.arriving(state).stream()
+        .filter(task -> task.getMigrationId().equals(ownJobId))
+        .forEach(task -> board.remove(task, task.getNodeId()));
   }
 
   /// Why the node can't do its part in a job of this type; null if it can.
@@ -62,6 +73,9 @@ public final class VolumeTargets {
     var program = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? "rsync" : "restic";
     if (Features.level(node) < Feature.FEATURE_MACHINES_VALUE) {
       return "its program is too old: update skein there";
+    }
+    if (type == Migrations.TYPE) {
+      return null;
     }
     var reason = "install the package " + program;
     for (var capability : node.getDescription().getCapabilitiesList()) {
@@ -75,16 +89,19 @@ public final class VolumeTargets {
     return "it can't run %s: %s".formatted(program, reason);
   }
 
-  /// Why a move or a restore can't bring the group to another node; null if it can. The managers
+  /// Why a job can't bring the group to another node; null if it can. The managers
   /// know neither the node's free space, nor its volumes that no replica uses.
   public @Nullable String refusal(VolumeGroup group, Node node, VolumeJobType type) {
     if (node.getId().equals(group.nodeId())) {
-      return "the volume is there already";
+      return group.volumes().isEmpty() ? "it is there already" : "the volume is there already";
     }
     if (node.getStatus().getState() != NodeState.NODE_STATE_READY) {
       return "the node is not ready";
     }
-    var refusal = lack(node, type);
+    var refusal = group.volumes().isEmpty() ? null : lack(node, type);
+    if (type == Migrations.TYPE) {
+      refusal = misfit(group.tasks().getFirst(), node);
+    }
     if (refusal == null) {
       refusal = collision(group, node);
     }
@@ -92,6 +109,18 @@ public final class VolumeTargets {
       refusal = exclusion(group, node);
     }
     return refusal == null ? shortage(group, node) : refusal;
+  }
+
+  private @Nullable String misfit(Task task, Node node) {
+    var misfit = MigrationRules.misfit(state, task, node);
+    if (misfit != null
+        || task.getGenericResourcesCount() == 0
+        || board.whyNot(node, task) != null) {
+      return misfit;
+    }
+    var assigned = board.assign(task, node);
+    board.remove(assigned, node.getId());
+    return assigned.equals(task) ? null : "it offers the generic resources under names";
   }
 
   private @Nullable String collision(VolumeGroup group, Node node) {

@@ -36,7 +36,7 @@ final class Assignment {
     if (after == null || !isAssigned(after)) {
       return null;
     }
-    if (before == null || !isAssigned(before)) {
+    if (before == null || !isAssigned(before) || !before.getNodeId().equals(after.getNodeId())) {
       return full(state, after);
     }
     var desiredMoved = before.getDesiredState() != after.getDesiredState();

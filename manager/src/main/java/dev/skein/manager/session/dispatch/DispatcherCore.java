@@ -428,6 +428,7 @@ public final class DispatcherCore {
     if (mesh.wakeAt() == null) {
       routing.settle();
     }
+    // A node must know that a migration has switched before it loses or gets the task.
     volumes.flush(() -> ++proposals, now);
     sessions.assignChanges(state);
     reports.write(() -> ++proposals, now);

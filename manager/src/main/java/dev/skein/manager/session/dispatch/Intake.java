@@ -126,6 +126,9 @@ public final class Intake {
         .filter(Intake::isWord)
         .limit(FORMER_NODES)
         .forEach(taken::addFormerNodeIds);
+    if (told.hasVm()) {
+      taken.setVm(VmIntake.support(this, told.getVm()));
+    }
     networks(told, taken);
     return taken.build();
   }
@@ -279,9 +282,14 @@ public final class Intake {
               .setFailingStreak(amount("failing streak", health.getFailingStreak()))
               .setOutput(text("probe's output", health.getOutput(), PROBE_CHARS)));
     }
-    return taken
-        .addAllPorts(some("ports", told.getPortsList(), Intake::port, port -> port))
-        .build();
+    if (told.hasVm()) {
+      taken.setVm(VmIntake.status(this, told.getVm()));
+    }
+    return taken.addAllPorts(ports(told.getPortsList())).build();
+  }
+
+  List<PortConfig> ports(List<PortConfig> told) {
+    return some("ports", told, Intake::port, port -> port);
   }
 
   private static @Nullable PortConfig port(PortConfig told) {
@@ -307,7 +315,7 @@ public final class Intake {
     if (level >= Feature.FEATURE_MACHINES_VALUE) {
       return status;
     }
-    var older = status.toBuilder().clearPorts();
+    var older = status.toBuilder().clearPorts().clearVm();
     status.getPortsList().stream()
         .filter(
             port ->

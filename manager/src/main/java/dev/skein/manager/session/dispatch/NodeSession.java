@@ -63,7 +63,7 @@ final class NodeSession {
                 : after);
   }
 
-  /// The task no longer exists.
+  /// The task no longer exists, or has left the node.
   void remove(String taskId) {
     updated.remove(taskId);
     removed.add(taskId);

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -85,6 +86,10 @@ final class Reports {
         continue;
       }
       if (!task.getNodeId().equals(from.nodeId)) {
+        if (!task.getMigrationId().isEmpty() || Migrations.isMigrating(state, task)) {
+          // The source of a migration may not know of the switch yet.
+          continue;
+        }
         throw Status.PERMISSION_DENIED
             .withDescription("task %s is not one of node %s".formatted(task.getId(), from.nodeId))
             .asException();
@@ -125,7 +130,9 @@ final class Reports {
 
   private void writeDetail(TaskStatusChange change, Instant now) {
     var task = state.task(change.getTaskId());
-    if (task != null && isNews(task, change.getStatus())) {
+    if (task != null
+        && task.getNodeId().equals(change.getNodeId())
+        && isNews(task, change.getStatus())) {
       statuses.add(change, now);
     }
   }

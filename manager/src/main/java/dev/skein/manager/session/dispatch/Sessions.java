@@ -55,8 +55,17 @@ final class Sessions {
     return byKey.values();
   }
 
-  /// Passes a task's change on to its node.
+  /// Passes a task's change on to its node, and to the node that it has migrated from.
   void taskChanged(ObjectChange<Task> change, ClusterState state) {
+    var before = change.before();
+    var left =
+        before == null || before.getNodeId().equals(change.object().getNodeId())
+            ? null
+            : byNode.get(before.getNodeId());
+    if (left != null) {
+      left.remove(change.id());
+      touched.add(left);
+    }
     var session = byNode.get(change.object().getNodeId());
     if (session == null) {
       return;

@@ -191,6 +191,10 @@ final class StatusBatch {
   }
 
   private static TaskStatusChange later(TaskStatusChange a, TaskStatusChange b) {
-    return TaskStates.isBefore(b.getStatus().getState(), a.getStatus().getState()) ? a : b;
+    // What the source of a migration has said counts no more.
+    return a.getNodeId().equals(b.getNodeId())
+            && TaskStates.isBefore(b.getStatus().getState(), a.getStatus().getState())
+        ? a
+        : b;
   }
 }

@@ -4,9 +4,12 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.model.Times;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.VolumeJob;
@@ -18,6 +21,7 @@ import dev.skein.proto.v1.VolumeReport;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -38,6 +42,12 @@ import org.jspecify.annotations.Nullable;
 final class VolumeFeed {
   private static final int PORT_MAX = 65_535;
 
+  /// How long a migration may make no progress once its disks are copied. The guest may be paused.
+  private static final Duration STALL_MAX = Duration.ofMinutes(1);
+
+  /// The same before, which includes the pull of the image.
+  private static final Duration COPYING_STALL_MAX = Duration.ofMinutes(10);
+
   private final Sessions sessions;
   private final VolumeWrites writes = new VolumeWrites();
 
@@ -49,6 +59,10 @@ final class VolumeFeed {
 
   /// The nodes whose orders may have changed.
   private final Set<String> dirty = new TreeSet<>();
+
+  /// By migration that has not switched: when it fails unless a node reports something new. Null
+  /// until the next flush, which knows the time.
+  private final Map<String, @Nullable Instant> stallsAt = new TreeMap<>();
 
   private ClusterState state;
 
@@ -70,6 +84,7 @@ final class VolumeFeed {
     state = from;
     jobsOf.clear();
     heard.clear();
+    stallsAt.clear();
     from.objects(Kinds.VOLUME_JOB).values().forEach(job -> index(null, job));
   }
 
@@ -89,6 +104,7 @@ final class VolumeFeed {
   /// A job's nodes may change: it passes to a machine that has joined again.
   private void index(@Nullable VolumeJob before, @Nullable VolumeJob after) {
     if (before != null) {
+      stallsAt.remove(before.getId());
       for (var nodeId : busyNodes(before)) {
         jobsOf.computeIfPresent(
             nodeId, (_, ids) -> ids.remove(before.getId()) && ids.isEmpty() ? null : ids);
@@ -99,6 +115,9 @@ final class VolumeFeed {
       }
     }
     if (after != null) {
+      if (Migrations.is(after) && VolumeJobs.isBeforeSwitch(after)) {
+        stallsAt.put(after.getId(), null);
+      }
       for (var nodeId : busyNodes(after)) {
         jobsOf.computeIfAbsent(nodeId, _ -> new TreeSet<>()).add(after.getId());
         heard.putIfAbsent(after.getId(), new Heard());
@@ -124,6 +143,9 @@ final class VolumeFeed {
       return;
     }
     var report = VolumeIntake.report(told, job, runsRestic(job, nodeId));
+    if (!report.equals(known.target) && !report.equals(known.source)) {
+      stallsAt.replace(job.getId(), null);
+    }
     if (nodeId.equals(job.getTargetNodeId())) {
       known.target = report;
     } else {
@@ -162,7 +184,19 @@ final class VolumeFeed {
       }
     }
     dirty.clear();
+    stallsAt.replaceAll(
+        (id, at) -> at != null && now.isBefore(at) ? at : nextStall(job(id), at != null, now));
     writes.next(state, number, now).forEach(sessions::add);
+  }
+
+  private Instant nextStall(VolumeJob job, boolean hasStalled, Instant now) {
+    var limit = job.getPhase() == VOLUME_JOB_PHASE_COPYING ? COPYING_STALL_MAX : STALL_MAX;
+    if (hasStalled) {
+      var error = "no progress for %d s".formatted(limit.toSeconds());
+      var failure = VolumeReport.newBuilder().setJobId(job.getId()).setPhase(job.getPhase());
+      writes.add(job.getSourceNodeId(), failure.setError(error).build());
+    }
+    return now.plus(limit);
   }
 
   /// As [VolumeWrites#ended].
@@ -171,7 +205,11 @@ final class VolumeFeed {
   }
 
   @Nullable Instant wakeAt() {
-    return writes.wakeAt();
+    var first = writes.wakeAt();
+    for (var at : stallsAt.values()) {
+      first = Times.earlier(first, at);
+    }
+    return first;
   }
 
   /// Sends a node its orders, unless its session has had the same.
@@ -211,11 +249,30 @@ final class VolumeFeed {
     order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));
     if (source != null
         && nodeId.equals(job.getTargetNodeId())
-        && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
+        && (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE || Migrations.is(job))) {
       order.setSourceAddr(source.getStatus().getAddr());
       order.setSourcePort(Objects.requireNonNull(heard.get(job.getId())).port);
     }
+    if (Migrations.is(job)) {
+      addMachine(order, job, nodeId);
+    }
     return order;
+  }
+
+  private void addMachine(VolumeOrder.Builder order, VolumeJob job, String nodeId) {
+    var source = state.node(job.getSourceNodeId());
+    var target = state.node(job.getTargetNodeId());
+    order.setSourceDataAddr(source == null ? "" : NetworkMembers.dataPathAddr(source));
+    order.setTargetDataAddr(target == null ? "" : NetworkMembers.dataPathAddr(target));
+    var task = state.task(job.getTaskId());
+    if (task != null && nodeId.equals(job.getTargetNodeId()) && !VolumeJobs.isFinished(job)) {
+      var assigned = Assignment.full(state, Migrations.onTarget(task, job));
+      order
+          .setTask(assigned.getTask())
+          .setTaskSpec(assigned.getSpec())
+          .addAllTaskPorts(assigned.getPortsList())
+          .setServiceName(assigned.getServiceName());
+    }
   }
 
   /// Whether the node has yet to run restic in the job's present phase. In DONE, a backup prunes.

@@ -1,10 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
+import java.time.Duration;
 
 /// As [Intake], for reports about jobs on volumes.
 final class VolumeIntake {
@@ -29,6 +31,14 @@ final class VolumeIntake {
         .setActivity(sentence(intake, progress.getActivity()))
         .setBytesDone(intake.amount("progress", progress.getBytesDone()))
         .setBytesTotal(intake.amount("progress", progress.getBytesTotal()));
+    if (Migrations.is(job)) {
+      taken.addAllTaskPorts(intake.ports(told.getTaskPortsList()));
+    }
+    if (Migrations.is(job) && told.hasPause()) {
+      var seconds = Math.clamp(told.getPause().getSeconds(), 0, Integer.MAX_VALUE);
+      var nanos = Math.max(0, told.getPause().getNanos());
+      taken.setPause(Times.proto(Duration.ofSeconds(seconds, nanos)));
+    }
     if (runsRestic) {
       taken.setResticId(intake.line("id", told.getResticId(), Intake.WORD_CHARS));
     }

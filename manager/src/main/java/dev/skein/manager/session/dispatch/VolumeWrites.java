@@ -1,10 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Version;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -24,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Not thread-safe: owned by the dispatcher's core.
 final class VolumeWrites {
-  /// Pause after a refused write, unless the job changes earlier.
+  /// Pause after a refused write, unless the job or its task changes earlier.
   private static final Duration RETRY_AFTER = Duration.ofMillis(250);
 
   /// By job.
@@ -36,8 +38,8 @@ final class VolumeWrites {
 
     private long proposal;
 
-    /// The version of the job that the proposal changes; null while none is under way.
-    private @Nullable Version proposedOn;
+    /// The versions of the job and of its task that the proposal rests on.
+    private List<Version> proposedOn = List.of();
 
     private @Nullable Instant retryAt;
   }
@@ -59,15 +61,34 @@ final class VolumeWrites {
       var changes = job == null ? List.<Change>of() : changes(state, job, write.reports, now);
       if (job == null || changes.isEmpty()) {
         writes.remove(id);
-      } else if (!job.getVersion().equals(write.proposedOn)
+      } else if (!versions(state, job).equals(write.proposedOn)
           || (write.retryAt != null && !now.isBefore(write.retryAt))) {
         write.proposal = number.getAsLong();
-        write.proposedOn = job.getVersion();
+        write.proposedOn = versions(state, job);
         write.retryAt = null;
         proposals.add(new DispatchEffect.Propose(write.proposal, ChangeSets.of(now, changes)));
       }
     }
     return proposals;
+  }
+
+  private static List<Version> versions(ClusterState state, VolumeJob job) {
+    var task = state.task(job.getTaskId());
+    return task == null ? List.of(job.getVersion()) : List.of(job.getVersion(), task.getVersion());
+  }
+
+  /// The one commit that gives a paused machine to its target, or else fails the job.
+  private static List<Change> switched(
+      ClusterState state, VolumeJob job, VolumeReport report, Instant now) {
+    var loss = Migrations.loss(state, job);
+    if (loss != null) {
+      return List.of(ChangeSets.update(Kinds.VOLUME_JOB, VolumeJobs.failed(job, loss, now)));
+    }
+    var task =
+        Migrations.onTarget(Objects.requireNonNull(state.task(job.getTaskId())), job).toBuilder();
+    task.getStatusBuilder().clearPorts().addAllPorts(report.getTaskPortsList());
+    var next = VolumeJobs.entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING, now).build();
+    return List.of(ChangeSets.update(Kinds.VOLUME_JOB, next), ChangeSets.update(task.build()));
   }
 
   private static List<Change> changes(
@@ -83,6 +104,13 @@ final class VolumeWrites {
     }
     if (next.equals(job)) {
       return List.of();
+    }
+    var ofTarget = reports.get(job.getTargetNodeId());
+    if (Migrations.is(job)
+        && ofTarget != null
+        && next.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING
+        && next.getTargetDone() == next.getPhase()) {
+      return switched(state, next, ofTarget, now);
     }
     var update = ChangeSets.update(Kinds.VOLUME_JOB, next);
     var repository = state.byName(Kinds.REPOSITORY, job.getBackup().getRepository());
@@ -117,6 +145,9 @@ final class VolumeWrites {
     next.setTargetDone(isTarget ? phase : job.getTargetDone());
     if (report.getBytes() > 0) {
       next.setBytes(report.getBytes());
+    }
+    if (isTarget && report.hasPause()) {
+      next.setPause(report.getPause());
     }
     if (report.getSnapshotsCount() > 0) {
       next.clearSnapshots().addAllSnapshots(report.getSnapshotsList());

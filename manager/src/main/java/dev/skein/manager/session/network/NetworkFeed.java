@@ -1,6 +1,7 @@
 package dev.skein.manager.session.network;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
 import dev.skein.model.Networks;
@@ -41,6 +42,8 @@ public final class NetworkFeed {
   // What the rosters hold for each service, and for each task or node.
   private final Map<String, Map<MemberKey, NetworkService>> services = new HashMap<>();
   private final Map<String, Map<MemberKey, NetworkEndpoint>> endpoints = new HashMap<>();
+  // The networks of the machines that migrate, each with the source and with the target.
+  private Set<MemberKey> migrating = Set.of();
   private Map<String, NetworkPeer> peers = Map.of();
   private ClusterState state;
 
@@ -64,6 +67,8 @@ public final class NetworkFeed {
     Stream.of(rosters, subscribers, services, endpoints).forEach(Map::clear);
     state.services().keys().forEach(this::refreshService);
     new TreeSet<>(state.claims().values()).forEach(this::refreshHolder);
+    migrating = Set.of();
+    refreshMigrations();
     flush();
   }
 
@@ -134,6 +139,7 @@ public final class NetworkFeed {
         hasSettings |= change.is(Kinds.NETWORK) || change.is(Kinds.CLUSTER);
       }
     }
+    refreshMigrations();
     if (hasPeers) {
       refreshPeers();
     }
@@ -146,6 +152,25 @@ public final class NetworkFeed {
 
   private static Network ingress(ClusterState state) {
     return Objects.requireNonNullElse(NetworkCatalog.ingress(state), Network.getDefaultInstance());
+  }
+
+  private void refreshMigrations() {
+    var before = migrating;
+    var after = new HashSet<MemberKey>();
+    for (var job : Migrations.unfinished(state)) {
+      var task = Objects.requireNonNullElse(state.task(job.getTaskId()), Task.getDefaultInstance());
+      for (var attachment : task.getAttachmentsList()) {
+        after.add(new MemberKey(attachment.getNetworkId(), job.getSourceNodeId()));
+        after.add(new MemberKey(attachment.getNetworkId(), job.getTargetNodeId()));
+      }
+    }
+    after.stream()
+        .filter(key -> !before.contains(key))
+        .forEach(key -> edit(key).count(key.id(), 1));
+    before.stream()
+        .filter(key -> !after.contains(key))
+        .forEach(key -> edit(key).count(key.id(), -1));
+    migrating = after;
   }
 
   private void refreshNode(String id) {

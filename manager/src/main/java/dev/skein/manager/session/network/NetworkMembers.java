@@ -146,7 +146,7 @@ public final class NetworkMembers {
         .build();
   }
 
-  static String dataPathAddr(Node node) {
+  public static String dataPathAddr(Node node) {
     var own = node.getDescription().getDataPathAddr();
     return own.isEmpty() ? node.getStatus().getAddr() : own;
   }

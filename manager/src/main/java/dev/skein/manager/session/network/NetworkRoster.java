@@ -38,12 +38,17 @@ final class NetworkRoster {
 
   private void count(@Nullable NetworkEndpoint endpoint, int sign) {
     if (endpoint != null) {
-      endpointsOfNode.merge(endpoint.getNodeId(), sign, (a, b) -> a + b == 0 ? null : a + b);
-      changedNodes.add(endpoint.getNodeId());
+      count(endpoint.getNodeId(), sign);
     }
   }
 
-  /// The nodes that have an endpoint.
+  /// Counts one more or one less reason for a node to know the network.
+  void count(String nodeId, int sign) {
+    endpointsOfNode.merge(nodeId, sign, (a, b) -> a + b == 0 ? null : a + b);
+    changedNodes.add(nodeId);
+  }
+
+  /// The nodes that have an endpoint, or take part in the migration of one.
   Set<String> nodes() {
     return endpointsOfNode.keySet();
   }
@@ -56,7 +61,7 @@ final class NetworkRoster {
   }
 
   boolean isEmpty() {
-    return services.isEmpty() && endpoints.isEmpty();
+    return services.isEmpty() && endpointsOfNode.isEmpty();
   }
 
   void writeAll(Network network, NetworkParts update) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.transfer;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskImages;
 import dev.skein.model.TaskStates;
@@ -28,7 +29,7 @@ final class Grants {
     this.nodeId = nodeId;
     var node = state.node(nodeId);
     manager = node != null && node.hasManagerStatus();
-    state.tasksOfNode(nodeId).stream()
+    Stream.concat(state.tasksOfNode(nodeId).stream(), Migrations.arrivingOn(state, nodeId))
         .filter(task -> node != null && TaskStates.wantsToRun(task))
         .flatMap(this::images)
         .distinct()

@@ -27,6 +27,10 @@ import org.jspecify.annotations.Nullable;
 public final class Defaults {
   public static final Duration RESTART_DELAY = Duration.ofSeconds(5);
   public static final Duration STOP_GRACE_PERIOD = Duration.ofSeconds(10);
+
+  /// Longer than the 90 s that systemd gives a unit to stop.
+  public static final Duration VM_STOP_GRACE_PERIOD = Duration.ofMinutes(2);
+
   public static final String STOP_SIGNAL = "SIGTERM";
   public static final Duration UPDATE_MONITOR = Duration.ofSeconds(5);
   public static final long UPDATE_PARALLELISM = 1;
@@ -102,7 +106,9 @@ public final class Defaults {
   }
 
   public static Duration stopGracePeriod(TaskSpec spec) {
-    return stopGracePeriod(spec.getContainerSpec());
+    return Vms.isVm(spec) && !spec.getContainerSpec().hasStopGracePeriod()
+        ? VM_STOP_GRACE_PERIOD
+        : stopGracePeriod(spec.getContainerSpec());
   }
 
   public static Duration stopGracePeriod(ContainerSpec spec) {

@@ -135,7 +135,8 @@ public final class Mounts {
         "invalid propagation '" + propagation + "': use " + String.join(", ", PROPAGATIONS));
   }
 
-  private static void checkVolume(MountSpec mount) {
+  /// Checks the name and options of a mount's volume.
+  public static void checkVolume(MountSpec mount) {
     if (!mount.getSource().isEmpty()) {
       checkName(mount.getSource());
     }

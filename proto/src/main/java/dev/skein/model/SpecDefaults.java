@@ -20,7 +20,7 @@ public final class SpecDefaults {
     var task = filled.getTaskTemplateBuilder();
     task.setRestartPolicy(inserted(Defaults.restartPolicy(spec, task.getRestartPolicy())));
     var container = task.getContainerSpecBuilder();
-    container.setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(container.build())));
+    container.setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec.getTaskTemplate())));
     if (Defaults.hasHealthcheck(container.build())) {
       container.setHealthcheck(Defaults.healthcheck(container.getHealthcheck()));
     }

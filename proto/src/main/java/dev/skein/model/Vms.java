@@ -4,12 +4,14 @@ import com.google.protobuf.ProtocolMessageEnum;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkCard;
+import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// The layout of a virtual machine's image and mounts, and the defaults of its hardware. Pure.
@@ -33,6 +35,19 @@ public final class Vms {
   public static final long MEMORY_MIN = 32L << 20;
   public static final long MEMORY_MAX = 4L << 40;
 
+  public static final int USER_DATA_BYTES_MAX = 32 << 10;
+
+  /// The longest serial number of a disk.
+  public static final int DISK_NAME_CHARACTERS = 20;
+
+  private static final int SSH_KEY_CHARACTERS = 8 << 10;
+
+  /// A line of `authorized_keys`: options, the type, the key and a comment.
+  private static final Pattern SSH_KEY =
+      Pattern.compile(
+          "(?:\\P{Cc}* )?(?:ssh|ecdsa|sk)-[\\w@.-]+[ \t]+AAAA[A-Za-z0-9+/]{32,}={0,2}(?:[ "
+              + "\t][\\P{Cc}\t]*)?");
+
   private static final VmSpec DEFAULTS =
       VmSpec.newBuilder()
           .setCpus(1)
@@ -51,7 +66,31 @@ public final class Vms {
   /// The spec, with the image's labels and then the defaults for what it leaves unset. Throws
   /// [IllegalArgumentException] for an invalid label.
   public static VmSpec filled(VmSpec spec, Map<String, String> imageLabels) {
-    return DEFAULTS.toBuilder().mergeFrom(ofLabels(imageLabels)).mergeFrom(spec).build();
+    return DEFAULTS.toBuilder()
+        .mergeFrom(ofLabels(imageLabels))
+        .mergeFrom(ofLabels(spec.getImageLabelsMap()))
+        .mergeFrom(spec)
+        .clearImageLabels()
+        .build();
+  }
+
+  /// The hardware of an admitted machine, as far as the managers know it.
+  public static VmSpec hardware(TaskSpec spec) {
+    return filled(spec.getVm(), Map.of());
+  }
+
+  /// What a task of any runtime reserves: a machine its guest's memory, unless its spec names
+  /// another amount.
+  public static Resources reservations(TaskSpec spec) {
+    var given = spec.getResources().getReservations();
+    return isVm(spec) && given.getMemoryBytes() == 0
+        ? given.toBuilder().setMemoryBytes(hardware(spec).getMemoryBytes()).build()
+        : given;
+  }
+
+  /// Whether the text is one public key.
+  public static boolean isSshKey(String line) {
+    return line.length() <= SSH_KEY_CHARACTERS && SSH_KEY.matcher(line).matches();
   }
 
   /// The hardware that an image's labels name. Throws [IllegalArgumentException] for an invalid

@@ -34,7 +34,7 @@ public final class MountOption {
   }
 
   /// Splits at commas. A field that begins with a double quote may hold them, as in CSV.
-  private static List<String> fields(String text) {
+  static List<String> fields(String text) {
     List<String> fields = new ArrayList<>();
     StringBuilder field = new StringBuilder();
     long quotes = 0;
@@ -101,7 +101,7 @@ public final class MountOption {
     map.addProperty(pair.key(), pair.value());
   }
 
-  private static boolean isOn(String key, String value) {
+  static boolean isOn(String key, String value) {
     return switch (LetterCase.lower(value)) {
       case "", "1", "true" -> true;
       case "0", "false" -> false;

@@ -8,9 +8,12 @@ import dev.skein.model.RuntimeKind;
 public final class TemplateRuntime {
   private TemplateRuntime() {}
 
-  /// Checks the image too, because Docker's client and answers in Docker's format omit the runtime.
-  /// A runtime that only a newer daemon knows counts as the default.
+  /// Checks `VM` and the image too, because Docker's client and answers in Docker's format omit the
+  /// runtime. A runtime that only a newer daemon knows counts as the default.
   public static RuntimeKind of(JsonObject taskTemplate) {
+    if (Json.at(taskTemplate, "VM") != null) {
+      return RuntimeKind.VM;
+    }
     RuntimeKind kind = ofImage(Json.text(taskTemplate, "ContainerSpec.Image"));
     return kind.hasImage()
         ? RuntimeKind.named(Json.text(taskTemplate, "Runtime")).orElse(RuntimeKind.DEFAULT)

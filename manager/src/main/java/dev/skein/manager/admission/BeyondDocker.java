@@ -5,10 +5,12 @@ import com.google.protobuf.Message;
 import com.google.protobuf.MessageOrBuilder;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.model.Ports;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Options;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.TaskSpec;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -29,6 +31,12 @@ final class BeyondDocker {
   private static void keep(Message before, Message.Builder given) {
     if (before instanceof EndpointSpec old && given instanceof EndpointSpec.Builder endpoint) {
       keepPorts(old.getPortsList(), endpoint.getPortsBuilderList());
+    }
+    if (before instanceof TaskSpec old
+        && Vms.isVm(old)
+        && given instanceof TaskSpec.Builder task
+        && task.getRuntime().isEmpty()) {
+      task.setRuntime(old.getRuntime());
     }
     if (before instanceof ContainerSpec old && given instanceof ContainerSpec.Builder container) {
       for (var mount : container.getMountsBuilderList()) {

@@ -75,10 +75,14 @@ final class ContainerRules {
     var task = spec.getTaskTemplate();
     var runtime = RuntimeKind.of(task);
     switch (runtime) {
-      case CONTAINER, VM -> checkContainer(spec);
+      case CONTAINER -> checkContainer(spec);
+      case VM -> VmRules.check(spec);
       case PROCESS -> checkProcess(task.getContainerSpec());
       // With this case the compiler requires one for each runtime.
       case null -> throw new AssertionError();
+    }
+    if (runtime != RuntimeKind.VM) {
+      VmRules.refuse(task);
     }
     if (task.hasLogDriver() && !runtime.has(RuntimeKind.Trait.LOG_OPTIONS)) {
       throw invalid("TaskSpec: only containers have log options: leave them out, or run an image");
@@ -114,6 +118,7 @@ final class ContainerRules {
     refuseForProcess("oom-score-adj", spec.getOomScoreAdj() != 0);
     refuseForProcess("devices", spec.getDevicesCount() > 0);
     refuseForProcess("privileged", spec.getPrivileged());
+    refuseForProcess("system", spec.getSystem());
     refuseForProcess("pid", spec.getHostPid());
     refuseForProcess("shm-size", spec.getShmSize() != 0);
   }

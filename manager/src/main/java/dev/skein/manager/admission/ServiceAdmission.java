@@ -62,7 +62,9 @@ final class ServiceAdmission {
     var level = Features.level(state.cluster());
     spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
     spec = Repositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    spec = VmImages.filled(state, ServiceSpec.getDefaultInstance(), spec);
     ServiceSpecRules.check(spec);
+    VmImages.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
     FileReferenceRules.check(state, spec.getTaskTemplate());
     var holder = state.serviceByName(spec.getName());
     if (holder != null) {
@@ -122,6 +124,7 @@ final class ServiceAdmission {
     if (!request.getRollback()) {
       spec =
           RouteLabels.applied(Features.level(state.cluster()), service.getSpec(), spec, warnings);
+      spec = VmImages.filled(state, service.getSpec(), spec);
     }
     spec = Repositories.filled(state, service.getSpec(), spec);
     ServiceSpecRules.check(spec);
@@ -129,6 +132,7 @@ final class ServiceAdmission {
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
+      VmImages.check(state, service.getSpec(), spec, warnings);
       PlacementRules.checkChange(
           service.getSpec().getTaskTemplate().getPlacement(),
           spec.getTaskTemplate().getPlacement());

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
@@ -94,8 +95,6 @@ final class Room {
   private Resources reserved(Task task) {
     var service = state.service(task.getServiceId());
     var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
-    return revision == null
-        ? Resources.getDefaultInstance()
-        : revision.getTask().getResources().getReservations();
+    return revision == null ? Resources.getDefaultInstance() : Vms.reservations(revision.getTask());
   }
 }

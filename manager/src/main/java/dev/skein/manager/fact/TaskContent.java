@@ -85,9 +85,10 @@ public final class TaskContent {
                 .toList())
         .setRuntime(runtime.id())
         .setContainerSpec(
-            runtime.hasImage()
-                ? withImage(spec.getContainerSpec())
-                : withoutImage(spec.getContainerSpec()))
+            (runtime.hasImage()
+                    ? withImage(spec.getContainerSpec())
+                    : withoutImage(spec.getContainerSpec()))
+                .toBuilder().setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec))))
         .setResources(content(spec.getResources()))
         .build();
   }
@@ -106,8 +107,7 @@ public final class TaskContent {
             .clearUlimits()
             .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
             .clearHosts()
-            .addAllHosts(sorted(spec.getHostsList(), line -> line))
-            .setStopGracePeriod(Times.proto(Defaults.stopGracePeriod(spec)));
+            .addAllHosts(sorted(spec.getHostsList(), line -> line));
     // Docker's client lists them in no fixed order.
     var secrets = spec.getSecretsList().stream().map(TaskContent::content).toList();
     content.clearSecrets().addAllSecrets(sorted(secrets, each -> each.getFile().getName()));

@@ -29,7 +29,7 @@ final class AllowedFields {
           ContainerSpec image labels command args hostname env dir user groups secrets configs
           ContainerSpec stop_signal stop_grace_period init tty open_stdin read_only mounts hosts
           ContainerSpec dns_config privileges capability_drop ulimits oom_score_adj=[0-9]+ shm_size
-          ContainerSpec healthcheck sysctls=kernel.shm_rmid_forced|net.core.somaxconn
+          ContainerSpec healthcheck system sysctls=kernel.shm_rmid_forced|net.core.somaxconn
           ContainerSpec sysctls=net.ipv4.ip_(local_(port_range|reserved_ports)|unprivileged_port_start)
           ContainerSpec sysctls=net.ipv4.tcp_(syncookies|fin_timeout|keepalive_(time|intvl|probes))
           ContainerSpec sysctls=net.ipv4.ping_group_range|net.ipv6.conf.all.disable_ipv6
@@ -70,16 +70,18 @@ final class AllowedFields {
           ServiceSpec volume_backup
           SpreadPreference spread_descriptor
           TaskSpec container_spec resources restart_policy placement log_driver force_update networks
-          TaskSpec runtime=|container
+          TaskSpec runtime=|container|vm vm
           Templating name=|golang
           TmpfsOption elements
           TmpfsOptions size_bytes mode options
           Ulimit name=as|core|cpu|data|fsize|locks|memlock|nofile|nproc|rss|stack soft hard
           UpdateConfig parallelism delay failure_action monitor max_failure_ratio order canary
           UpdateConfig progress_deadline
+          VmSpec cpus memory_bytes firmware disk_bus network_card machine_type cpu_model ssh_keys
+          VmSpec user_data image_labels
           VolumeBackupConfig repository schedule timezone consistency command
           VolumeBackupConfig keep_last keep_daily keep_weekly keep_monthly
-          VolumeOptions no_copy labels driver_config subpath seed_image
+          VolumeOptions no_copy labels driver_config subpath seed_image disk_bytes
           """);
 
   private AllowedFields() {}

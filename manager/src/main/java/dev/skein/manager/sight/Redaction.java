@@ -73,7 +73,7 @@ public final class Redaction {
           StackDefinition untouched
           StackRevision definition_id removals failed_task_id user
           StackServiceStatus name
-          Task service_id node_id moved_from
+          Task service_id node_id moved_from migration_id
           TaskSpec runtime
           Token user_id user parent_id
           Ulimit name
@@ -82,6 +82,8 @@ public final class Redaction {
           UpgradeStep node_id version
           UserSpec stacks
           VirtualIp network_id addr
+          VmSpec machine_type cpu_model pci_devices image_labels
+          VmSupport qemu_version machine_types cpu_models
           VolumeBackupConfig repository schedule timezone
           VolumeClaim service volume
           VolumeJob volumes source_node_id target_node_id origin backup_service task_id
@@ -121,6 +123,7 @@ public final class Redaction {
           NetworkSpec labels options
           NodeSpec labels
           ServiceSpec labels
+          VmSpec image_labels
           """);
 
   /// What viewers see, who are no strangers: also the nodes' labels, and more settings.

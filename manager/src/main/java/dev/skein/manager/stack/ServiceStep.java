@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.RouteLabels;
 import dev.skein.manager.admission.ShippedMounts;
+import dev.skein.manager.admission.VmImages;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Repositories;
@@ -81,7 +82,7 @@ final class ServiceStep {
         running == null
             ? ServiceSpec.getDefaultInstance()
             : Definitions.withNetworkNames(state, running.getSpec());
-    spec = Repositories.filled(state, present, spec);
+    spec = VmImages.filled(state, present, Repositories.filled(state, present, spec));
     var level = Features.level(state.cluster());
     if (running == null) {
       spec = RouteLabels.expected(level, present, spec);

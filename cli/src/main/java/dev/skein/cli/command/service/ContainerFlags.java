@@ -114,6 +114,7 @@ final class ContainerFlags {
             "Let a replica start with empty volumes on another node instead of waiting for its"
                 + " own"),
         Flag.bool("init", "Run an init that forwards signals and reaps processes"),
+        Flag.bool("system", "Run system containers: the image's own init is process 1"),
         Flag.bool("tty", 't', "Give containers a terminal"),
         Flag.bool("interactive", 'i', "Keep the containers' standard input open"),
         Flag.bool("read-only", "Make the containers' root file system read-only"),
@@ -191,6 +192,7 @@ final class ContainerFlags {
   static void apply(JsonObject spec, Arguments arguments) {
     LISTS.forEach(option -> edit(spec, arguments, option));
     arguments.copy("init", spec, CONTAINER + "Init");
+    arguments.copy("system", spec, CONTAINER + "System");
     arguments.copy("tty", spec, CONTAINER + "TTY");
     arguments.copy("interactive", spec, CONTAINER + "OpenStdin");
     arguments.copy("read-only", spec, CONTAINER + "ReadOnly");

@@ -26,8 +26,9 @@ final class ServiceCreate {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] IMAGE|--process [--] [COMMAND] [ARG...]",
-            "Create a service and wait until its tasks run. With --process, tasks are processes"
-                + " of the host: COMMAND is the program.")
+            "Create a service and wait until its tasks run. With --process, tasks are processes of"
+                + " the host: COMMAND is the program. With --vm, they are virtual machines: IMAGE"
+                + " holds their disk.")
         .flags(ServiceFlags.create())
         .flags(ImagePinning.FLAGS)
         .optionsFirst()
@@ -35,6 +36,7 @@ final class ServiceCreate {
             "skein service create --name web --replicas 3 --publish 8080:80 nginx:1.27",
             "skein service create --name shop --replicas 3 --route shop.example.com:80 nginx:1.27",
             "skein service create --name web --process --publish 8080 -- skein whoami",
+            "skein service create --name erp --vm --cpus 2 --memory 4g --keep-disk erp legacy:1",
             "skein service create --name agent --mode global --process -- /usr/bin/agent -v",
             "skein service create --name sums --mode replicated-job --replicas 20"
                 + " --max-concurrent 4 --process -- ./sum.sh",

@@ -69,6 +69,7 @@ public final class ServiceFlags {
     flags.add(PREFERENCE);
     flags.addAll(PlacementFlags.create());
     flags.addAll(ContainerFlags.create());
+    flags.addAll(VmFlags.create());
     flags.addAll(VolumeBackupFlags.create());
     flags.addAll(common());
     flags.add(DETACH);
@@ -102,6 +103,7 @@ public final class ServiceFlags {
     flags.addAll(ScheduleFlags.update());
     flags.addAll(PlacementFlags.update());
     flags.addAll(ContainerFlags.update());
+    flags.addAll(VmFlags.update());
     flags.addAll(VolumeBackupFlags.update());
     flags.addAll(common());
     flags.add(Flag.bool("force", "Replace all tasks although nothing has changed"));
@@ -121,7 +123,7 @@ public final class ServiceFlags {
             + " remove the service and create it again");
   }
 
-  private static void both(List<Flag> flags, Flag create, String add, String remove) {
+  static void both(List<Flag> flags, Flag create, String add, String remove) {
     flags.add(create.named(create.name() + "-add", add));
     flags.add(Flag.list(create.name() + "-rm", create.type(), remove));
   }
@@ -146,7 +148,8 @@ public final class ServiceFlags {
     flags.add(Flag.string("workdir", 'w', "string", "Directory that tasks start in"));
     flags.add(Flag.string("stop-signal", "string", "Signal that stops a task"));
     flags.add(
-        Flag.duration("stop-grace-period", "How long a task may take to stop").byDefault("10s"));
+        Flag.duration("stop-grace-period", "How long a task may take to stop")
+            .byDefault("10s; 2m for virtual machines"));
     flags.add(Flag.of("limit-cpu", "decimal", "Most CPUs of a task", Quantity::nanoCpus));
     flags.add(Flag.of("limit-memory", "bytes", "Most memory of a task", Quantity::bytes));
     flags.add(Flag.uint("limit-pids", "Most processes of a task"));

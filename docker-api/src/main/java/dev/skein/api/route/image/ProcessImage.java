@@ -21,12 +21,12 @@ public final class ProcessImage {
 
   private ProcessImage() {}
 
-  /// Removes the runtime from a task template's JSON, as the image implies it. Docker's client
-  /// refuses to send back a runtime other than `container`, so it could neither scale nor update
-  /// the service.
+  /// Removes the runtime from a task template's JSON, as the image or `VM` implies it. Docker's
+  /// client refuses to send back a runtime other than `container`, so it could neither scale nor
+  /// update the service.
   public static void hideRuntime(JsonObject taskTemplate) {
     if (taskTemplate.get("Runtime") instanceof JsonPrimitive runtime
-        && withoutImages(runtime.getAsString()).isPresent()) {
+        && (withoutImages(runtime.getAsString()).isPresent() || taskTemplate.has("VM"))) {
       taskTemplate.remove("Runtime");
     }
   }
@@ -49,6 +49,10 @@ public final class ProcessImage {
   /// @throws dev.skein.api.http.ApiException 400 for the process runtime with another image
   public static ServiceSpec normalized(ServiceSpec spec) {
     var task = spec.getTaskTemplate();
+    if (task.hasVm() && task.getRuntime().isEmpty()) {
+      var machine = task.toBuilder().setRuntime(RuntimeKind.VM.id());
+      return normalized(spec.toBuilder().setTaskTemplate(machine).build());
+    }
     var image = task.getContainerSpec().getImage();
     var runtime = selectedBy(image).or(() -> withoutImages(task.getRuntime())).orElse(null);
     if (runtime == null) {

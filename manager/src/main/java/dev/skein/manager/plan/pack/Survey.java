@@ -14,6 +14,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.ConsolidationQuery;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
@@ -180,7 +181,7 @@ final class Survey {
   }
 
   private static Resources reserved(Service service) {
-    return service.getSpec().getTaskTemplate().getResources().getReservations();
+    return Vms.reservations(service.getSpec().getTaskTemplate());
   }
 
   private @Nullable String obstacle(Service service, Task task, String name) {

@@ -5,6 +5,7 @@ import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRemark;
@@ -205,7 +206,7 @@ record ConsolidatePlan(List<Move> moves, List<String> emptied, List<NodeRemark> 
       var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
       return revision == null
           ? Resources.getDefaultInstance()
-          : revision.getTask().getResources().getReservations();
+          : Vms.reservations(revision.getTask());
     }
 
     /// The share of the node's CPU or memory that the task reserves, whichever is larger.

@@ -9,6 +9,7 @@ import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
 import dev.skein.model.Ports;
 import dev.skein.model.TaskImages;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
@@ -78,7 +79,7 @@ public record Requirements(
         Defaults.runtime(task),
         constraints(placement.getConstraintsList()),
         placement.getPlatformsList(),
-        task.getResources().getReservations(),
+        Vms.reservations(task),
         HostPort.of(revision.getEndpoint()),
         task.getNetworksList(),
         revision.getEndpoint().getPortsList().stream()

@@ -5,6 +5,7 @@ import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.model.SharedVolumes;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -104,7 +105,7 @@ public final class Sharers {
     var spec = ServiceSpec.newBuilder();
     var sum = spec.getTaskTemplateBuilder().getResourcesBuilder().getReservationsBuilder();
     for (var sharer : sharers) {
-      var each = sharer.service().getTaskTemplate().getResources().getReservations();
+      var each = Vms.reservations(sharer.service().getTaskTemplate());
       var tasks = SharedVolumes.tasks(sharer.service());
       sum.setNanoCpus(sum.getNanoCpus() + tasks * each.getNanoCpus())
           .setMemoryBytes(sum.getMemoryBytes() + tasks * each.getMemoryBytes());

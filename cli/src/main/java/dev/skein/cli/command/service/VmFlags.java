@@ -1,0 +1,206 @@
+package dev.skein.cli.command.service;
+
+import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Failures;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.cli.value.VmValues;
+import dev.skein.model.Quantity;
+import dev.skein.model.RuntimeKind;
+import dev.skein.model.Vms;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// The options that only virtual machines have, and their effect on a spec.
+final class VmFlags {
+  private static final String VM = "TaskTemplate.VM.";
+
+  /// Leaves a setting to the image, or else to its default.
+  private static final String AUTO = "auto";
+
+  private static final Flag SSH_KEY =
+      Flag.list("ssh-key", "file", "Public keys that may log in to a virtual machine");
+  private static final Flag DISK =
+      Flag.list(
+              "disk",
+              "disk",
+              "Give a virtual machine a further disk:"
+                  + " source=VOLUME,size=SIZE[,name=NAME][,readonly]")
+          .reading(VmValues::disk);
+  private static final Flag PCI_DEVICE =
+      Flag.list(
+          "pci-device", "address", "Pass a node's PCI device to a virtual machine: 0000:01:00.0");
+
+  private static final List<Flag> COMMON =
+      List.of(
+          Flag.uint("cpus", "Processors of a virtual machine").byDefault("the image's, or 1"),
+          Flag.of("memory", "bytes", "Memory of a virtual machine", Quantity::bytes)
+              .byDefault("the image's, or 512M"),
+          Flag.choice("firmware", "Firmware of a virtual machine", AUTO, "bios", "uefi"),
+          Flag.choice(
+              "disk-bus",
+              "Disk controller of a virtual machine",
+              AUTO,
+              "virtio",
+              "sata",
+              "ide",
+              "scsi"),
+          Flag.choice(
+              "network-card",
+              "Network card of a virtual machine",
+              AUTO,
+              "virtio",
+              "e1000",
+              "e1000e",
+              "vmxnet3",
+              "pcnet"),
+          Flag.string("machine-type", "string", "QEMU's machine type, for example pc-q35-7.2"),
+          Flag.string("cpu-model", "string", "QEMU's CPU model, for example Nehalem"),
+          Flag.string(
+              "user-data", "file", "Data for a virtual machine's cloud-init; \"\" for none"),
+          Flag.of(
+              "keep-disk",
+              "volume",
+              "Keep what a virtual machine writes to its image's disks: VOLUME[,size=SIZE]",
+              VmValues::keptDisk),
+          Flag.list(
+              "qemu-arg",
+              "list",
+              "An argument of QEMU, in place of the earlier ones; \"\" for none"));
+
+  /// What containers have in place of an option.
+  private static final Map<String, String> EQUIVALENTS =
+      Map.of(
+          "cpus", "--limit-cpu",
+          "memory", "--limit-memory",
+          "keep-disk", "--mount",
+          "disk", "--mount",
+          "pci-device", "--device",
+          "user-data", "--config",
+          "ssh-key", "--config");
+
+  private VmFlags() {}
+
+  static List<Flag> create() {
+    return Stream.concat(COMMON.stream(), Stream.of(SSH_KEY, DISK, PCI_DEVICE)).toList();
+  }
+
+  static List<Flag> update() {
+    List<Flag> flags = new ArrayList<>(COMMON);
+    flags.add(Flag.bool("keep-disk-rm", "Stop using the kept disk; its volume stays"));
+    ServiceFlags.both(flags, SSH_KEY, "Add public keys", "Remove keys by their file or comment");
+    ServiceFlags.both(
+        flags,
+        DISK,
+        "Add a disk, or replace the one with its name:"
+            + " source=VOLUME,size=SIZE[,name=NAME][,readonly]",
+        "Remove a disk by its name or volume; the volume stays");
+    ServiceFlags.both(flags, PCI_DEVICE, "Add a PCI device", "Remove a PCI device");
+    return flags;
+  }
+
+  /// Applies the given options.
+  static void apply(JsonObject spec, Arguments arguments) {
+    if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")) != RuntimeKind.VM) {
+      Stream.concat(create().stream(), update().stream())
+          .map(Flag::name)
+          .filter(arguments::has)
+          .forEach(VmFlags::refuse);
+      return;
+    }
+    arguments.copy("cpus", spec, VM + "CPUs");
+    arguments.copy("memory", spec, VM + "MemoryBytes");
+    arguments.copy("firmware", spec, VM + "Firmware");
+    arguments.copy("disk-bus", spec, VM + "DiskBus");
+    arguments.copy("network-card", spec, VM + "NetworkCard");
+    arguments.copy("machine-type", spec, VM + "MachineType");
+    arguments.copy("cpu-model", spec, VM + "CPUModel");
+    Json.make(spec, "TaskTemplate.VM").asMap().values().removeIf(Json.of(AUTO)::equals);
+    if (arguments.has("qemu-arg")) {
+      List<String> words = arguments.texts("qemu-arg");
+      Json.set(spec, VM + "Arguments", words.equals(List.of("")) ? List.of() : words);
+    }
+    List<String> devices = Json.texts(spec, VM + "PCIDevices");
+    arguments.remove("pci-device-rm", devices::remove);
+    devices.addAll(added(arguments, "pci-device", String.class));
+    Json.set(spec, VM + "PCIDevices", devices.stream().distinct().toList());
+    disks(spec, arguments);
+    try {
+      keys(spec, arguments);
+      for (String file : arguments.texts("user-data")) {
+        Json.set(spec, VM + "UserData", file.isEmpty() ? "" : VmValues.userData(Path.of(file)));
+      }
+    } catch (IOException e) {
+      throw new UsageException(Failures.message(e));
+    }
+  }
+
+  private static void refuse(String flag) {
+    String other = EQUIVALENTS.get(flag.replaceFirst("-(add|rm)$", ""));
+    throw new UsageException(
+        "--%s is only for virtual machines, which are created with --vm%s"
+            .formatted(flag, other == null ? "" : "; containers have " + other));
+  }
+
+  private static <T> List<T> added(Arguments arguments, String flag, Class<T> type) {
+    return arguments.all(arguments.has(flag) ? flag : flag + "-add", type);
+  }
+
+  private static void keys(JsonObject spec, Arguments arguments) throws IOException {
+    List<String> keys = Json.texts(spec, VM + "SSHKeys");
+    for (String gone : arguments.texts("ssh-key-rm")) {
+      if (!keys.removeIf(key -> key.endsWith(" " + gone))
+          && !keys.removeAll(VmValues.sshKeys(gone, Path.of("")))) {
+        arguments.warn("--ssh-key-rm removes nothing: the service has no key of " + gone);
+      }
+    }
+    for (String file : added(arguments, "ssh-key", String.class)) {
+      keys.addAll(VmValues.sshKeys(file, Path.of("")));
+    }
+    Json.set(spec, VM + "SSHKeys", keys.stream().distinct().toList());
+  }
+
+  private static void disks(JsonObject spec, Arguments arguments) {
+    JsonArray array = Json.array(spec, CONTAINER + "Mounts");
+    List<JsonElement> mounts = array.asList();
+    if (arguments.is("keep-disk-rm")
+        && !mounts.removeIf(mount -> target(mount).equals(Vms.KEPT_TARGET))) {
+      arguments.warn("--keep-disk-rm removes nothing: the service has no kept disk");
+    }
+    arguments.remove(
+        "disk-rm",
+        gone ->
+            mounts.removeIf(
+                mount ->
+                    target(mount).equals(Vms.DISK_TARGET + gone)
+                        || (target(mount).startsWith(Vms.DISK_TARGET)
+                            && Json.text(mount, "Source").equals(gone))));
+    mounts.addAll(arguments.all("disk", JsonObject.class));
+    for (String flag : List.of("keep-disk", "disk-add")) {
+      for (JsonObject disk : arguments.all(flag, JsonObject.class)) {
+        int at = mounts.stream().map(VmFlags::target).toList().indexOf(target(disk));
+        if (at < 0) {
+          mounts.add(disk);
+        } else {
+          mounts.set(at, disk);
+        }
+      }
+    }
+    Json.set(spec, CONTAINER + "Mounts", array);
+  }
+
+  private static String target(JsonElement mount) {
+    return Json.text(mount, "Target");
+  }
+}

@@ -2,7 +2,9 @@ package dev.skein.manager.admission;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VmSpec;
 import java.util.Optional;
 
 /// The rules that need no cluster, for a client that can tell its user the line of a mistake.
@@ -20,10 +22,30 @@ public final class SpecCheck {
 
   /// The first reason for which managers would refuse a spec.
   public static Optional<String> problem(ServiceSpec spec) {
+    return problemOf(
+        () ->
+            ServiceSpecRules.check(
+                RouteLabels.expected(
+                    Features.PROGRAM, ServiceSpec.getDefaultInstance(), Admission.tidied(spec))));
+  }
+
+  /// The same for some settings of a virtual machine.
+  public static Optional<String> problem(VmSpec vm) {
+    return problemOf(() -> VmRules.check(vm));
+  }
+
+  /// The same for a disk of a virtual machine.
+  public static Optional<String> problem(MountSpec disk) {
+    return problemOf(() -> VmRules.checkDisk(disk));
+  }
+
+  private interface Check {
+    void run() throws Rejection;
+  }
+
+  private static Optional<String> problemOf(Check check) {
     try {
-      ServiceSpecRules.check(
-          RouteLabels.expected(
-              Features.PROGRAM, ServiceSpec.getDefaultInstance(), Admission.tidied(spec)));
+      check.run();
       return Optional.empty();
     } catch (Rejection refused) {
       return Optional.of(refused.getMessage());

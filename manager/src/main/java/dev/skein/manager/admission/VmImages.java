@@ -88,7 +88,7 @@ public final class VmImages {
   private static boolean isSame(String one, String other) {
     var a = ImageName.parse(one);
     var b = ImageName.parse(other);
-    return a.digest().isEmpty() || b.digest().isEmpty()
+    return (a.digest().isEmpty() || b.digest().isEmpty())
         ? ImageName.parse(one.replaceFirst("@.*", ""))
             .equals(ImageName.parse(other.replaceFirst("@.*", "")))
         : a.digest().equals(b.digest());

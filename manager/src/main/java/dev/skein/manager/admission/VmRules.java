@@ -42,7 +42,6 @@ final class VmRules {
   private static final long DISK_BYTES_MIN = 1L << 20;
   private static final long DISK_BYTES_MAX = 64L << 40;
 
-  private static final Pattern QEMU_NAME = Pattern.compile("|[A-Za-z0-9][\\w.-]{0,63}");
   private static final Pattern PCI_ADDRESS =
       Pattern.compile("[0-9a-f]{4}:[0-9a-f]{2}:[01][0-9a-f]\\.[0-7]");
   private static final Pattern DISK =
@@ -75,14 +74,15 @@ final class VmRules {
     if (Networks.joins(task, Networks.HOST)) {
       throw invalid("a virtual machine can't use the network host: publish its ports instead");
     }
-    checkHardware(task.getVm());
-    checkCloudInit(task.getVm());
+    check(task.getVm());
     checkDisks(spec);
     var limit = task.getResources().getLimits().getMemoryBytes();
     var memory = Vms.hardware(task).getMemoryBytes();
     // Emulation's cache of code, and the page tables: 1/256 of the guest's memory.
     var overhead = (256 + (memory >> 28)) << 20;
-    if (limit != 0 && limit < memory + overhead) {
+    // A client can't know the memory that the image names.
+    var isKnown = task.getVm().getMemoryBytes() != 0 || task.getVm().getImageLabelsCount() > 0;
+    if (isKnown && limit != 0 && limit < memory + overhead) {
       throw invalid(
           "the memory limit of %d MiB would kill the machine: its guest has %d MiB, and QEMU needs"
               + " %d MiB more; raise the limit, or leave it out",
@@ -90,7 +90,8 @@ final class VmRules {
     }
   }
 
-  private static void checkHardware(VmSpec vm) throws Rejection {
+  static void check(VmSpec vm) throws Rejection {
+    checkCloudInit(vm);
     if (vm.getCpus() < 0 || vm.getCpus() > Vms.CPUS_MAX) {
       throw invalid(
           "invalid cpus %s: a machine has 1 to %d",
@@ -122,7 +123,7 @@ final class VmRules {
   }
 
   private static void checkName(String what, String name) throws Rejection {
-    if (!QEMU_NAME.matcher(name).matches()) {
+    if (!name.matches("|[A-Za-z0-9][\\w.-]{0,63}")) {
       throw invalid("invalid %s '%s': use one of QEMU's names, without options", what, name);
     }
   }
@@ -170,7 +171,7 @@ final class VmRules {
     }
   }
 
-  private static void checkDisk(MountSpec mount) throws Rejection {
+  static void checkDisk(MountSpec mount) throws Rejection {
     var target = mount.getTarget();
     var options = mount.getVolumeOptions();
     var isKept = target.equals(Vms.KEPT_TARGET);

@@ -4,6 +4,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.usage.Measured;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
@@ -48,7 +49,9 @@ final class ServiceAdvice {
             .setName(service.getSpec().getName())
             .setStack(Stacks.owner(Kinds.SERVICE, service))
             .setReplicas(replicas.size())
-            .setReserved(resources.getReservations().toBuilder().clearGenericResources());
+            .setReserved(
+                Vms.reservations(service.getSpec().getTaskTemplate()).toBuilder()
+                    .clearGenericResources());
     var profile = report.measured().demand().replicas().get(service.getId());
     var figures = report.measured().figures().get(service.getId());
     if (profile == null || figures == null) {

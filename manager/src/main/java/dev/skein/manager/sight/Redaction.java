@@ -82,7 +82,7 @@ public final class Redaction {
           UpgradeStep node_id version
           UserSpec stacks
           VirtualIp network_id addr
-          VmSpec machine_type cpu_model pci_devices image_labels
+          VmSpec machine_type cpu_model pci_devices
           VmSupport qemu_version machine_types cpu_models
           VolumeBackupConfig repository schedule timezone
           VolumeClaim service volume
@@ -156,6 +156,7 @@ public final class Redaction {
           Templating name
           TlsInfo trust_root cert_issuer_subject cert_issuer_public_key
           TmpfsOption elements
+          VmSpec image_labels
           VolumeOptions subpath
           """);
 

@@ -109,7 +109,8 @@ final class SpecDiff {
     // The id of a new version is chosen only by the real deployment.
     var isVersion = path.endsWith("].SecretID") || path.endsWith("].ConfigID");
     var isHidden =
-        SECRET_KEY.matcher(path).find()
+        path.endsWith(".UserData")
+            || SECRET_KEY.matcher(path).find()
             || (FREE_TEXT.matcher(path).find()
                 && Stream.of(before, after)
                     .anyMatch(each -> each != null && SECRET_TEXT.matcher(each).find()));

@@ -18,6 +18,8 @@ class AllowedFieldsTest {
       Set.of(
           "ContainerSpec.capability_add",
           "ContainerSpec.devices",
+          "VmSpec.arguments",
+          "VmSpec.pci_devices",
           "ContainerSpec.host_pid",
           "ContainerSpec.privileged",
           "Ipam.options",

@@ -63,6 +63,13 @@ final class NodeInspection {
           Json.text(resource, "DiscreteResourceSpec.Kind"),
           Json.text(resource, "DiscreteResourceSpec.Value"));
     }
+    sheet.section("Virtual Machines");
+    JsonObject vm = Json.object(node, "Description.VM");
+    if (!vm.isEmpty()) {
+      sheet.inner("Accelerator", Json.text(vm, "Accelerator"));
+      sheet.inner("QEMU Version", Json.text(vm, "QEMUVersion"));
+      sheet.inner("UEFI", Json.flag(vm, "UEFI") ? "Yes" : "No");
+    }
     sheet.line("Engine Version", Json.text(node, "Description.Engine.EngineVersion"));
     sheet.lineIf("Feature Level", Json.text(node, "Description.FeatureLevel"));
     sheet.map("Engine Labels", node, "Description.Engine.Labels");

@@ -19,6 +19,7 @@ final class ContainerSheet {
         List.of(
             "Hostname",
             "Init",
+            "System",
             "TTY",
             "OpenStdin",
             "ReadOnly",
@@ -52,6 +53,7 @@ final class ContainerSheet {
       String source = (Json.text(mount, "Type") + " " + Json.text(mount, "Source")).strip();
       String access = Json.flag(mount, "ReadOnly") ? ", read-only" : "";
       sheet.inner("Mount", source + " at " + Json.text(mount, "Target") + access);
+      sheet.innerIf(" Disk Size", Json.number(mount, "VolumeOptions.DiskBytes", 0), Human::bytes);
       sheet.innerIf(" Subpath", Json.text(mount, "ImageOptions.Subpath"));
       sheet.innerIf(" Seed", Json.text(mount, "VolumeOptions.SeedImage"));
     }

@@ -12,6 +12,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
+import java.util.TreeSet;
 
 /// `skein info`
 public final class InfoCommand {
@@ -50,6 +51,9 @@ public final class InfoCommand {
     if (memory > 0) {
       sheet.line("Total Memory", Human.bytes(memory));
     }
+    sheet.lineIf(
+        "Runtimes", String.join(", ", new TreeSet<>(Json.object(info, "Runtimes").keySet())));
+    sheet.lineIf("VM Accelerator", Json.text(info, "VM.Accelerator"));
     sheet.lineIf("State Directory", Json.text(info, "DockerRootDir"));
     String state = Json.text(info, "Swarm.LocalNodeState");
     sheet.line("Swarm", state.isEmpty() ? "inactive" : state);

@@ -70,15 +70,19 @@ public final class TaskListing {
         Query.of("/tasks").filters(filters).toString(),
         task -> rows.add(Row.of(task, listing.row(task))));
     rows.sort(TaskListing::compare);
+    String format = arguments.text("format");
     String previous = "";
     for (Row row : rows) {
+      if (format == null && !idsOnly && !Json.text(row.fields(), "Accelerator").isEmpty()) {
+        format = "table " + TABLE + "\t{{.Accelerator}}";
+      }
       if (row.name().equals(previous)) {
         row.fields().addProperty("Name", " \\_ " + row.name());
       }
       previous = row.name();
       listing.addRow(row.fields());
     }
-    context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
+    context.out().print(listing.render(format, arguments.is("quiet")));
   }
 
   /// A task's row in the listing.
@@ -112,7 +116,8 @@ public final class TaskListing {
             "DesiredState", "DESIRED STATE", task -> Human.capital(Json.text(task, "DesiredState")))
         .field("CurrentState", "CURRENT STATE", this::currentState)
         .field("Error", this::error)
-        .field("Ports", TaskListing::hostPorts);
+        .field("Ports", TaskListing::hostPorts)
+        .field("Accelerator", task -> Json.text(task, "Status.VM.Accelerator"));
   }
 
   // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.

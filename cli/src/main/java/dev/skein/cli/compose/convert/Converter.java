@@ -2,6 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.manager.admission.SpecCheck;
 import dev.skein.model.ComposeOnly;
+import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.GlobalJob;
@@ -101,6 +102,8 @@ final class Converter {
       // A process has no image whose variable a bare name could unset.
       var variables = container.getEnvList().stream().filter(each -> each.contains("=")).toList();
       container.clearEnv().addAllEnv(variables);
+    }
+    if (runtime != RuntimeKind.DEFAULT) {
       spec.getTaskTemplateBuilder().setRuntime(runtime.id());
     }
     spec.getTaskTemplateBuilder().setContainerSpec(container);
@@ -108,6 +111,10 @@ final class Converter {
     DeployKeys.map(service, job, root.get("services"), spec);
     networks.map(service, spec);
     mounts.map(service, spec);
+    if (runtime == RuntimeKind.VM) {
+      new VmKeys(namespace.project(), mounts)
+          .map(service.get(SkeinKeys.KEY).get("vm"), spec.getTaskTemplateBuilder());
+    }
     SkeinKeys.map(service, spec);
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);

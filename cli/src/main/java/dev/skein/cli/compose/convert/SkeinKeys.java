@@ -35,6 +35,13 @@ final class SkeinKeys {
 
   static RuntimeKind runtime(Setting service) {
     var given = service.get(KEY).get("runtime");
+    var vm = service.get(KEY).get("vm");
+    if (vm.value() instanceof Value.Scalar ? vm.isTrue() : service.get(KEY).has("vm")) {
+      if (!given.textOr("vm").equals("vm")) {
+        given.error("conflicts with vm: keep one of them");
+      }
+      return RuntimeKind.VM;
+    }
     if (!given.isSet()) {
       return TemplateRuntime.ofImage(service.get("image").text());
     }
@@ -67,8 +74,11 @@ final class SkeinKeys {
                 "routes",
                 "runtime",
                 "schedule",
+                "system",
+                "vm",
                 "volume_roaming");
     var task = spec.getTaskTemplateBuilder();
+    task.getContainerSpecBuilder().setSystem(given.get("system").isTrue());
     if (given.get("autoscale").isSet()) {
       spec.setAutoscale(autoscale(given.get("autoscale")));
     }

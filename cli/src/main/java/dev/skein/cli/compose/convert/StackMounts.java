@@ -177,12 +177,17 @@ final class StackMounts {
             .setNoCopy(own.get("nocopy").isTrue())
             .setSubpath(own.get("subpath").text())
             .putAllLabels(own.get("labels").pairs());
-    if (mount.getSource().isEmpty()) {
-      if (options.build().getSerializedSize() > 0) {
-        mount.setVolumeOptions(options);
-      }
-      return;
+    if (options.build().getSerializedSize() > 0) {
+      mount.setVolumeOptions(options);
     }
+    if (!mount.getSource().isEmpty()) {
+      declared(mount);
+    }
+  }
+
+  /// Gives a mount the name and the options of the top-level volume whose key is its source.
+  void declared(MountSpec.Builder mount) {
+    var options = mount.getVolumeOptions().toBuilder();
 
     var declared = root.get("volumes").get(mount.getSource());
     if (!Namespace.isExternal(declared)) {

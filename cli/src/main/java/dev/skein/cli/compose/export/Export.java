@@ -139,6 +139,10 @@ public final class Export {
         !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);
     own.put("runtime", byImage ? "" : runtime);
     service.put("image", own.isEmpty() ? image : "");
+    if (task.has("VM")) {
+      own.set("vm", VmFields.of(task, declared));
+    }
+    own.put("system", container.take("System"));
     var checked = container.at("Healthcheck").has("Test");
     ContainerFields.map(container, service, own);
     service.put("labels", declared.labels(container));

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +83,15 @@ public final class Selection {
       var isNamed = !section.equals("volumes") || text(use, "type").equals("volume");
       if (isNamed && child(use, "source") instanceof Scalar name && !name.text().isEmpty()) {
         references.add(name);
+      }
+    }
+    if (section.equals("volumes")) {
+      var disks = new ArrayList<>(items(child(service, "x-skein", "vm", "disks")));
+      Optional.ofNullable(child(service, "x-skein", "vm", "keep_disk")).ifPresent(disks::add);
+      for (var disk : disks) {
+        if ((disk instanceof Scalar ? disk : child(disk, "source")) instanceof Scalar name) {
+          references.add(name);
+        }
       }
     }
     if (section.equals("secrets")) {

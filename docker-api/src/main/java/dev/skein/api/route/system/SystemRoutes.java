@@ -120,6 +120,9 @@ public record SystemRoutes(
         info.putRuntimes(capability.getName(), Empty.getDefaultInstance());
       }
     }
+    if (description.hasVm()) {
+      info.setVm(description.getVm());
+    }
     if (info.containsRuntimes(RuntimeKind.CONTAINER.id())) {
       info.setDriver("overlayfs").setLoggingDriver("json-file").setCgroupDriver("cgroupfs");
       inventory.count(info);

@@ -115,6 +115,7 @@ public final class PlacementReasons {
           "the node cannot join the service's networks: " + requirements.networkLack(node);
       case SCTP -> "the service publishes an SCTP port, but " + Ports.NO_SCTP;
       case PRIVILEGED -> ContainerSettings.NOT_PRIVILEGED;
+      case HARDWARE -> String.valueOf(requirements.hardwareLack(node));
       case HOST_PORT ->
           "a host port is in use there, one of "
               + requirements.hostPorts().stream()

@@ -15,6 +15,7 @@ public enum Refusal {
   NETWORK("networks not available"),
   SCTP("SCTP not available"),
   PRIVILEGED("the daemon setting allow-privileged is off"),
+  HARDWARE("firmware, machine type or CPU model not available"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");
@@ -45,6 +46,7 @@ public enum Refusal {
           NETWORK,
           SCTP,
           PRIVILEGED,
+          HARDWARE,
           HOST_PORT,
           MAX_REPLICAS,
           STARTING ->

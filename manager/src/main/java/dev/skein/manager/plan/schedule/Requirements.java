@@ -11,6 +11,7 @@ import dev.skein.model.Ports;
 import dev.skein.model.TaskImages;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -21,6 +22,7 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;
+import dev.skein.proto.v1.VmSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
@@ -33,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// @param constraints constraints that must all hold; null when one of them can't hold anywhere
 /// @param sctp whether it publishes an SCTP port
 /// @param privileged whether it needs a node that allows privileged containers
+/// @param hardware of a virtual machine; null for other tasks
 /// @param spreadOver labels to spread over, for example `node.labels.zone`, outermost first
 /// @param maxReplicasPerNode 0 for no limit
 /// @param placement the placement as written, for explanations and for its strategy
@@ -47,6 +50,7 @@ public record Requirements(
     List<NetworkAttachmentConfig> networks,
     boolean sctp,
     boolean privileged,
+    @Nullable VmSpec hardware,
     List<String> spreadOver,
     long maxReplicasPerNode,
     Placement placement,
@@ -85,6 +89,7 @@ public record Requirements(
         revision.getEndpoint().getPortsList().stream()
             .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
         ContainerSettings.isPrivileged(task.getContainerSpec()),
+        Vms.isVm(task) ? Vms.hardware(task) : null,
         placement.getPreferencesList().stream()
             .map(preference -> preference.getSpread().getSpreadDescriptor())
             .toList(),
@@ -154,7 +159,30 @@ public record Requirements(
     if (privileged && !has(node, runtime + ": " + ContainerSettings.PRIVILEGED)) {
       return Refusal.PRIVILEGED;
     }
+    if (hardwareLack(node) != null) {
+      return Refusal.HARDWARE;
+    }
     return platformFits(node) ? null : Refusal.PLATFORM;
+  }
+
+  /// Why the node can't give a virtual machine its hardware; null if it can.
+  @Nullable String hardwareLack(Node node) {
+    if (hardware == null) {
+      return null;
+    }
+    var support = node.getDescription().getVm();
+    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !support.getUefi()) {
+      return "it has no UEFI firmware: install the package ovmf there";
+    }
+    var type = hardware.getMachineType();
+    if (!type.isEmpty() && !support.getMachineTypesList().contains(type)) {
+      return "its QEMU lacks the machine type %s: \"skein node inspect\" lists its types"
+          .formatted(type);
+    }
+    var model = hardware.getCpuModel();
+    return model.isEmpty() || support.getCpuModelsList().contains(model)
+        ? null
+        : "it can't run the CPU model %s: \"skein node inspect\" lists its models".formatted(model);
   }
 
   /// Whether a task on the node has to leave it: the node is drained, or a constraint no longer

@@ -100,6 +100,9 @@ public final class NodeDescriber {
               .setName(runtime.kind().id())
               .setAvailable(missing.isEmpty())
               .setReason(missing));
+      if (description.vm() != null) {
+        described.setVm(description.vm());
+      }
       for (var feature : description.features()) {
         described.addCapabilities(
             Capability.newBuilder()

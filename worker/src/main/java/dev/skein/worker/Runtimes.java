@@ -8,10 +8,12 @@ import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import dev.skein.worker.runtime.vm.VmRuntime;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -42,9 +44,6 @@ public final class Runtimes implements AutoCloseable {
     var runtimes = new Runtimes();
     try {
       for (var kind : RuntimeKind.values()) {
-        if (kind == RuntimeKind.VM) {
-          continue;
-        }
         var own = directory.resolve(kind.id());
         runtimes.byName.put(
             kind.id(),
@@ -55,7 +54,7 @@ public final class Runtimes implements AutoCloseable {
                   ContainerRuntime.open(
                       ContainerRuntimeConfig.of(own, directory.resolveSibling("volumes"), daemonId),
                       clock);
-              case VM -> throw new AssertionError();
+              case VM -> new VmRuntime(own, daemonId, runtimes.containers(), clock);
             });
       }
       return runtimes;
@@ -79,6 +78,10 @@ public final class Runtimes implements AutoCloseable {
     return (ContainerRuntime) requireNonNull(byName.get(RuntimeKind.CONTAINER.id()));
   }
 
+  VmRuntime machines() {
+    return (VmRuntime) requireNonNull(byName.get(RuntimeKind.VM.id()));
+  }
+
   VolumeStore volumes() {
     return containers().volumes();
   }
@@ -87,7 +90,11 @@ public final class Runtimes implements AutoCloseable {
   /// task that can't be removed now is tried again by the next worker.
   void adoptWithoutTasks() throws IOException {
     for (var runtime : all()) {
-      for (var task : runtime.adopt().keySet()) {
+      var tasks = new ArrayList<>(runtime.adopt().keySet());
+      if (runtime instanceof VmRuntime machines) {
+        machines.arriving().forEach(machine -> tasks.add(machine.id()));
+      }
+      for (var task : tasks) {
         try {
           runtime.remove(task);
         } catch (IOException e) {
@@ -100,7 +107,8 @@ public final class Runtimes implements AutoCloseable {
   /// See [TaskRuntime#purge]. A runtime that fails does not keep the others from it.
   public void purge() throws IOException {
     IOException failure = null;
-    for (var runtime : all()) {
+    // Machines hold images, which go with the containers.
+    for (var runtime : List.copyOf(all()).reversed()) {
       try {
         runtime.purge();
       } catch (IOException e) {

@@ -29,6 +29,7 @@ import java.util.random.RandomGenerator;
 ///     own
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
+/// @param allowEmulation whether virtual machines may run without KVM
 /// @param clock dates events and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 public record WorkerConfig(
@@ -47,6 +48,7 @@ public record WorkerConfig(
     List<Path> programs,
     DockerSocket dockerSocket,
     boolean allowPrivileged,
+    boolean allowEmulation,
     InstantSource clock,
     LongSupplier nanoTime,
     RandomGenerator random) {

@@ -113,6 +113,7 @@ public final class WorkerNode implements AutoCloseable {
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());
+    runtimes.machines().allowEmulation(config.allowEmulation());
     var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
     transfers = new Transfers(transfer, config.directory(), leader);
     runtimes.containers().useTransfers(transfers);
@@ -154,6 +155,12 @@ public final class WorkerNode implements AutoCloseable {
         Thread.ofPlatform()
             .name("worker-takeover")
             .unstarted(() -> takeOver(config, connector, listener));
+    runtimes
+        .machines()
+        .onChange(
+            () -> {
+              var _ = agent.thenAccept(_ -> describeAnew());
+            });
     mesh.onDrained(this::meshLetGo);
     mesh.onWaiting(this::meshWaits);
     meter =

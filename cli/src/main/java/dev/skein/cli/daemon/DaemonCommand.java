@@ -98,6 +98,7 @@ public final class DaemonCommand implements CommandProvider {
             Flag.bool(
                 "allow-privileged",
                 "Run containers that are privileged or see the node's processes"),
+            Flag.bool("allow-emulation", "Run virtual machines without KVM, many times slower"),
             Flag.string("hostname", "name", "Name of this node (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -181,6 +182,7 @@ public final class DaemonCommand implements CommandProvider {
         genericResources(arguments),
         dockerSocket(context, arguments),
         arguments.is("allow-privileged"),
+        arguments.is("allow-emulation"),
         requireNonNullElse(
             arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
         requireNonNullElse(arguments.get("transfer-rate", Long.class), 0L),

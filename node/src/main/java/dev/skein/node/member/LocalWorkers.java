@@ -119,6 +119,7 @@ public final class LocalWorkers {
         options.programs(),
         new DockerSocket(options.dockerSocket(), socket),
         options.allowPrivileged(),
+        options.allowEmulation(),
         SystemClock.STEADY,
         SystemClock.NANOS,
         new SecureRandom());

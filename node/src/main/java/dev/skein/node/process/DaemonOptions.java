@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// @param genericResources resources besides CPU and memory, for reservations
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
+/// @param allowEmulation whether virtual machines may run without KVM
 /// @param transferPort where other nodes get images; 0 for any free port
 /// @param transferRate bytes per second that the node sends them at most; 0 for no limit
 /// @param remoteUpgrade whether managers may replace this node's program
@@ -37,6 +38,7 @@ public record DaemonOptions(
     List<GenericResource> genericResources,
     DockerSocket.Mode dockerSocket,
     boolean allowPrivileged,
+    boolean allowEmulation,
     int transferPort,
     long transferRate,
     boolean remoteUpgrade,

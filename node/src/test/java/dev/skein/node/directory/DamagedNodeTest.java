@@ -114,6 +114,7 @@ final class DamagedNodeTest {
             List.of(),
             DockerSocket.Mode.NEVER,
             false,
+            false,
             0,
             0,
             false,

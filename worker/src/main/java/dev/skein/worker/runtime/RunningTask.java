@@ -1,7 +1,9 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.proto.v1.VmStatus;
 import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /// A task that was started, by this runtime or by an earlier one, and may have ended since.
 ///
@@ -10,8 +12,17 @@ import java.util.concurrent.CompletableFuture;
 /// @param startedAt when it was started
 /// @param exit completes when the task has no process left, on a thread of the runtime, so do not
 ///     block in its callbacks
+/// @param vm null unless it is a virtual machine
 public record RunningTask(
-    TaskSpec spec, long pid, Instant startedAt, CompletableFuture<Exit> exit) {
+    TaskSpec spec,
+    long pid,
+    Instant startedAt,
+    CompletableFuture<Exit> exit,
+    @Nullable VmStatus vm) {
+  /// A process or container.
+  public RunningTask(TaskSpec spec, long pid, Instant startedAt, CompletableFuture<Exit> exit) {
+    this(spec, pid, startedAt, exit, null);
+  }
 
   /// The task's id.
   public String id() {

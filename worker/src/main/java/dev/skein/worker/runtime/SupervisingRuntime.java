@@ -54,6 +54,10 @@ public abstract class SupervisingRuntime<T extends StartedTask> implements TaskR
     return task;
   }
 
+  public TaskDirectory directory(String taskId) {
+    return services.directory(taskId);
+  }
+
   /// Throws [NoSuchFileException] unless the task runs.
   protected T findRunning(String taskId) throws NoSuchFileException {
     var task = find(taskId);

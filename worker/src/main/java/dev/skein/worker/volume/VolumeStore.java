@@ -205,10 +205,17 @@ public final class VolumeStore {
             .putAllLabels(request.getLabelsMap())
             .putAllOptions(request.getDriverOptsMap());
     if (request.getName().isEmpty()) {
-      volume.setName(Sha256.hex(seed.getBytes(StandardCharsets.UTF_8))).putLabels(ANONYMOUS, "");
+      volume.setName(name("", seed, "")).putLabels(ANONYMOUS, "");
     }
     Mounts.checkName(volume.getName());
     return volume.build();
+  }
+
+  /// The name of the volume that [#acquire] gives a task, for a mount with or without a source.
+  public static String name(String source, String taskId, String target) {
+    return source.isEmpty()
+        ? Sha256.hex((taskId + target).getBytes(StandardCharsets.UTF_8))
+        : source;
   }
 
   private static void makeDirectory(Path path, String permissions) throws IOException {

@@ -47,7 +47,9 @@ final class TaskSpecs {
         task.stopGrace(),
         new Limits(limits.getNanoCpus(), limits.getMemoryBytes(), limits.getPids()),
         ByteString.EMPTY,
-        runtime.hasImage() ? new ContainerOptions(container, task.spec().getLogDriver()) : null);
+        runtime.hasImage()
+            ? new ContainerOptions(container, task.spec().getLogDriver(), task.spec().getVm())
+            : null);
   }
 
   static AttachRequest attachRequest(WorkerTask task, RuntimeKind runtime) {

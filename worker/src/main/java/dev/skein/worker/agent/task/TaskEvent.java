@@ -3,6 +3,7 @@ package dev.skein.worker.agent.task;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.VmStatus;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import java.util.List;
@@ -35,11 +36,13 @@ public sealed interface TaskEvent {
   /// Its process runs; `ports` are the ports that the node assigned.
   ///
   /// @param healthcheck the service's, completed by the image's; null if there is no image
-  record Started(int pid, List<PortConfig> ports, @Nullable Healthcheck healthcheck)
+  /// @param vm null unless it is a virtual machine
+  record Started(
+      int pid, List<PortConfig> ports, @Nullable Healthcheck healthcheck, @Nullable VmStatus vm)
       implements TaskEvent {
     /// A task without an image.
     public Started(int pid, List<PortConfig> ports) {
-      this(pid, ports, null);
+      this(pid, ports, null, null);
     }
 
     public static Started of(RunningTask running, List<PortConfig> ports) {
@@ -47,7 +50,8 @@ public sealed interface TaskEvent {
       return new Started(
           Math.toIntExact(running.pid()),
           ports,
-          container == null ? null : container.spec().getHealthcheck());
+          container == null ? null : container.spec().getHealthcheck(),
+          running.vm());
     }
   }
 

@@ -216,6 +216,9 @@ public final class TaskMachine {
                 ContainerStatus.newBuilder().setContainerId(task.id()).setPid(started.pid()))
             .clearPorts()
             .addAllPorts(started.ports());
+    if (started.vm() != null) {
+      status.setVm(started.vm());
+    }
     if (check != null) {
       status.setHealth(TaskHealth.starting(check, now).status(check));
     }

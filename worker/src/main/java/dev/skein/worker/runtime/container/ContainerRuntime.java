@@ -163,6 +163,18 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     privileged = allowed;
   }
 
+  Engine engine() {
+    return engine;
+  }
+
+  Leftovers leftovers() {
+    return leftovers;
+  }
+
+  RegistryAuth login(String taskId) {
+    return logins.apply(taskId);
+  }
+
   Registries registries() {
     return registries;
   }

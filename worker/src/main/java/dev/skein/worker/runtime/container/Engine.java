@@ -129,6 +129,18 @@ final class Engine implements AutoCloseable {
   /// Makes a container and its first process, which waits for [#start], and returns its number.
   int create(String id, String image, JsonObject spec, CreateTaskRequest.Builder task)
       throws IOException {
+    record(id, image, spec);
+    return containerd()
+        .call(
+            "tasks.v1.Tasks/Create",
+            task.setContainerId(id).build(),
+            PidResponse.getDefaultInstance(),
+            Containerd.LATER)
+        .getPid();
+  }
+
+  /// Makes a container without a process.
+  void record(String id, String image, JsonObject spec) throws IOException {
     containerd()
         .run(
             "containers.v1.Containers/Create",
@@ -142,13 +154,12 @@ final class Engine implements AutoCloseable {
                         .setSnapshotter(Containerd.SNAPSHOTTER)
                         .setSnapshotKey(id))
                 .build());
-    return containerd()
-        .call(
-            "tasks.v1.Tasks/Create",
-            task.setContainerId(id).build(),
-            PidResponse.getDefaultInstance(),
-            Containerd.LATER)
-        .getPid();
+  }
+
+  /// Removes the [#record] and the files of a container that has no process.
+  void forget(String id) throws IOException {
+    unlessGone("containers.v1.Containers/Delete", IdRequest.newBuilder().setId(id).build());
+    unlessGone("snapshots.v1.Snapshots/Remove", Containerd.snapshot(id));
   }
 
   private static Any any(String type, JsonObject json) {
@@ -243,8 +254,8 @@ final class Engine implements AutoCloseable {
 
   /// Removes whatever containerd has of a task: its processes, its files, its container.
   void remove(String id) throws IOException {
-    removeButFiles(id);
-    unlessGone("snapshots.v1.Snapshots/Remove", Containerd.snapshot(id));
+    removeProcesses(id);
+    forget(id);
   }
 
   /// Makes room for a new container on the same files.

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +28,7 @@ final class Leftovers {
   private final Engine engine;
   private final TaskServices services;
   private final VolumeStore volumes;
+  private volatile Predicate<String> spared = _ -> false;
 
   Leftovers(Engine engine, TaskServices services, VolumeStore volumes) {
     this.engine = engine;
@@ -85,7 +87,12 @@ final class Leftovers {
 
   private boolean isNoTask(String id) {
     // A directory that can't be read may be there.
-    return Files.notExists(tasksDirectory.resolve(id));
+    return Files.notExists(tasksDirectory.resolve(id)) && !spared.test(id);
+  }
+
+  /// Leaves alone what the tasks of another runtime hold.
+  void spare(Predicate<String> tasks) {
+    spared = tasks;
   }
 
   private Set<String> traces() throws IOException {

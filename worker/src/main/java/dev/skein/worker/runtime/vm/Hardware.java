@@ -1,0 +1,90 @@
+package dev.skein.worker.runtime.vm;
+
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Accelerator;
+import dev.skein.proto.v1.DiskBus;
+import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.proto.v1.VmSupport;
+import dev.skein.worker.runtime.RuntimeRejection;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Completes a machine's hardware, and checks it against the node. Pure.
+final class Hardware {
+  /// The models that a node prefers. Westmere is x86-64-v2 with AES, which servers have had since
+  /// 2011, so that a machine can migrate to almost any node.
+  private static final List<String> CPU_MODELS = List.of("Westmere-v1", "Nehalem-v1", "qemu64-v1");
+
+  static final String Q35 = "pc-q35-";
+  static final String I440FX = "pc-i440fx-";
+
+  private static final long MIB = 1 << 20;
+
+  /// The size of the emulator's cache of translated code. QEMU's own default is 1 GiB.
+  static final int TRANSLATIONS_MIB = 128;
+
+  private static final int OVERHEAD_MIB = 128;
+
+  private Hardware() {}
+
+  /// The spec with every setting filled in.
+  ///
+  /// @param pins what the kept disk remembers; the spec overrides it
+  static VmSpec of(
+      VmSpec spec, Map<String, String> labels, DiskFiles.@Nullable Pins pins, VmSupport node)
+      throws RuntimeRejection {
+    VmSpec.Builder hardware;
+    try {
+      hardware = Vms.filled(spec, labels).toBuilder();
+    } catch (IllegalArgumentException e) {
+      throw new RuntimeRejection(String.valueOf(e.getMessage()));
+    }
+    var ide = hardware.getDiskBus() == DiskBus.DISK_BUS_IDE;
+    if (spec.getMachineType().isEmpty()) {
+      // A node lists the newest version first.
+      var newest =
+          node.getMachineTypesList().stream().filter(type -> type.startsWith(ide ? I440FX : Q35));
+      hardware.setMachineType(pins == null ? newest.findFirst().orElse("") : pins.machineType());
+    }
+    if (spec.getCpuModel().isEmpty()) {
+      var best = CPU_MODELS.stream().filter(node.getCpuModelsList()::contains);
+      hardware.setCpuModel(pins == null ? best.findFirst().orElse("") : pins.cpuModel());
+    }
+    require("machine type", hardware.getMachineType(), node.getMachineTypesList());
+    require("CPU model", hardware.getCpuModel(), node.getCpuModelsList());
+    if (ide && !hardware.getMachineType().startsWith(I440FX)) {
+      throw new RuntimeRejection(
+          "the machine type %s has no IDE controller: name a type that begins with %s"
+              .formatted(hardware.getMachineType(), I440FX));
+    }
+    if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI && !node.getUefi()) {
+      throw new RuntimeRejection("this node has no UEFI firmware: install the package ovmf");
+    }
+    return hardware.build();
+  }
+
+  private static void require(String what, String name, List<String> offered)
+      throws RuntimeRejection {
+    if (!offered.contains(name)) {
+      throw new RuntimeRejection(
+          "this node can't run the %s \"%s\": name one that \"skein node inspect\" lists"
+              .formatted(what, name));
+    }
+  }
+
+  /// Refuses a limit at which the kernel would kill QEMU once the guest has used its memory.
+  static void checkMemory(long limitBytes, VmSpec hardware, Accelerator accelerator)
+      throws RuntimeRejection {
+    var guest = Math.ceilDiv(hardware.getMemoryBytes(), MIB);
+    // The share is for page tables.
+    var least = guest + guest / 256 + OVERHEAD_MIB;
+    least += accelerator == Accelerator.ACCELERATOR_EMULATION ? TRANSLATIONS_MIB : 0;
+    if (limitBytes > 0 && limitBytes < least * MIB) {
+      throw new RuntimeRejection(
+          "the memory limit of %d MiB leaves no room for QEMU beside the guest's %d MiB: raise it to at least %d MiB"
+              .formatted(limitBytes / MIB, guest, least));
+    }
+  }
+}

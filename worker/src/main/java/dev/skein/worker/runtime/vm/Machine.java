@@ -1,0 +1,333 @@
+package dev.skein.worker.runtime.vm;
+
+import dev.skein.host.file.CheckedFile;
+import dev.skein.host.process.Signal;
+import dev.skein.proto.v1.VmStatus;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A started virtual machine, until its task is removed. Thread-safe; calls block.
+public final class Machine {
+  private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
+
+  /// The sockets of the first serial port, of VNC, and of the guest agent.
+  public static final String SERIAL = "serial";
+
+  public static final String SCREEN = "screen";
+  public static final String AGENT = "agent";
+  static final String MONITOR = "monitor";
+
+  /// [#exchange] as QEMU sees it.
+  public static final Path EXCHANGE = Path.of("/run/exchange");
+
+  private static final Duration START_LIMIT = Duration.ofMinutes(2);
+  private static final Duration CONNECT_AGAIN = Duration.ofMillis(5);
+  private static final Duration RETRY = Duration.ofSeconds(5);
+
+  /// A guest that is still booting misses the button, and Windows may take the first press to wake.
+  private static final Duration PRESS_AGAIN = Duration.ofMillis(500);
+
+  /// The time for QEMU to flush the disks when it is told to quit.
+  static final Duration QUIT_LIMIT = Duration.ofSeconds(5);
+
+  private final MachineDirectory directory;
+  private final MachineDirectory.Note note;
+  private final VmStatus status;
+  private final RunningTask process;
+  private final ProcessRuntime processes;
+  private final CompletableFuture<Exit> exit = new CompletableFuture<>();
+  private final Object connecting = new Object();
+  private volatile @Nullable Qmp qmp;
+  private volatile boolean closed;
+  private volatile boolean diskFull;
+
+  /// Why the daemon has ended QEMU, or "".
+  private volatile String verdict = "";
+
+  Machine(
+      MachineDirectory directory,
+      MachineDirectory.Note note,
+      RunningTask process,
+      ProcessRuntime processes)
+      throws IOException {
+    this.directory = directory;
+    this.note = note;
+    this.process = process;
+    this.processes = processes;
+    status = VmStatus.parseFrom(Base64.getDecoder().decode(note.status()));
+  }
+
+  /// Takes over a machine. One whose note is damaged is ended, and its exit says why.
+  static Machine adopt(MachineDirectory directory, RunningTask process, ProcessRuntime processes)
+      throws IOException {
+    try {
+      return new Machine(directory, directory.read(), process, processes);
+    } catch (IOException e) {
+      var unknown = new MachineDirectory.Note(0, "", List.of(), List.of());
+      var machine = new Machine(directory, unknown, process, processes);
+      machine.quit("the machine can't be taken over: " + e.getMessage());
+      return machine;
+    }
+  }
+
+  long pid() {
+    return process.pid();
+  }
+
+  public String id() {
+    return process.id();
+  }
+
+  /// The task as it is supervised: the command and environment are QEMU's.
+  public TaskSpec spec() {
+    return process.spec();
+  }
+
+  public VmStatus status() {
+    return status;
+  }
+
+  public List<Disk> disks() {
+    return note.disks();
+  }
+
+  List<String> taps() {
+    return note.taps();
+  }
+
+  /// The user that QEMU runs as.
+  public int uid() {
+    return note.uid();
+  }
+
+  /// @param name [#SERIAL], [#SCREEN] or [#AGENT]
+  public Path socket(String name) {
+    return MachineDirectory.sockets(note.uid()).resolve(name);
+  }
+
+  /// A directory in which QEMU may make and use sockets. Its entries are untrusted.
+  public Path exchange() {
+    return socket("exchange");
+  }
+
+  /// The content of cloud-init's disk, which has the secrets; empty if there is none.
+  public byte[] seed() throws IOException {
+    return disks().stream().anyMatch(disk -> disk.node().equals(Disk.SEED))
+        ? Files.readAllBytes(Path.of("/proc/" + process.pid(), "fd", "4"))
+        : new byte[0];
+  }
+
+  public boolean runs() {
+    return !process.exit().isDone();
+  }
+
+  /// The task, whose exit says what ended the guest.
+  public RunningTask view() {
+    return new RunningTask(spec(), process.pid(), process.startedAt(), exit.copy(), status);
+  }
+
+  /// The connection to QEMU, which all callers share. Do not close it.
+  public Qmp qmp() throws IOException {
+    synchronized (connecting) {
+      var present = qmp;
+      if (closed || !runs()) {
+        throw new NoSuchFileException("task " + id() + " does not run");
+      }
+      if (present == null || !present.isOpen()) {
+        present = Qmp.connect(socket(MONITOR));
+        qmp = present;
+        if (closed) {
+          present.close();
+        }
+        present.listen(
+            event -> {
+              if (event.get("event").getAsString().equals("STOP")) {
+                attendLater();
+              }
+            });
+      }
+      return present;
+    }
+  }
+
+  /// Waits until QEMU has built the machine. Throws with QEMU's reason if it ends instead.
+  void awaitMonitor() throws IOException {
+    for (var left = START_LIMIT.dividedBy(CONNECT_AGAIN); ; left--) {
+      try {
+        qmp();
+        directory.sealSockets();
+        return;
+      } catch (IOException e) {
+        if (!runs()) {
+          throw new IOException(explain(process.exit().join()).message(), e);
+        } else if (left == 0
+            || closed
+            || e.getCause() instanceof TimeoutException
+            || e instanceof InterruptedIOException) {
+          throw e;
+        }
+        LockSupport.parkNanos(CONNECT_AGAIN.toNanos());
+      }
+    }
+  }
+
+  /// From now on nothing continues the guest once it is paused, in this daemon or a later one.
+  public synchronized void hold() throws IOException {
+    CheckedFile.write(directory.hold(), new byte[0], true);
+  }
+
+  /// Ends a [#hold], without continuing the guest.
+  public synchronized void release() throws IOException {
+    Files.deleteIfExists(directory.hold());
+  }
+
+  public boolean isHeld() {
+    return !Files.notExists(directory.hold());
+  }
+
+  /// Continues the guest; false if it is held.
+  public synchronized boolean resume() throws IOException {
+    if (isHeld()) {
+      return false;
+    }
+    qmp().execute("cont");
+    return true;
+  }
+
+  /// QEMU's name for the state, such as `running` or `paused`.
+  public String state() throws IOException {
+    return qmp().execute("query-status").getAsJsonObject().get("status").getAsString();
+  }
+
+  /// Looks after a guest that QEMU has paused, or that the last daemon did not get to start.
+  void attendLater() {
+    Thread.ofVirtual().name("machine-state").start(this::attend);
+  }
+
+  private void attend() {
+    try {
+      awaitMonitor();
+      var state = state();
+      diskFull = state.equals("io-error");
+      switch (state) {
+        case "prelaunch" -> begin();
+        case "io-error" -> {
+          LockSupport.parkNanos(RETRY.toNanos());
+          resume();
+          diskFull = state().equals("io-error");
+        }
+        case "internal-error" -> quit("the hypervisor could not run the guest's code");
+        default -> {}
+      }
+    } catch (IOException e) {
+      LOG.debug("machine {} does not answer", id(), e);
+    }
+  }
+
+  /// Lets the layers grow to their disks' sizes, and starts the guest.
+  void begin() throws IOException {
+    if (!isHeld()) {
+      for (var disk : disks()) {
+        if (disk.layer() && !disk.volume().isEmpty()) {
+          qmp().execute("block_resize", Map.of("node-name", disk.node(), "size", disk.bytes()));
+        }
+      }
+      resume();
+    }
+  }
+
+  boolean waitsForDiskSpace() {
+    return diskFull && runs();
+  }
+
+  /// Presses the power button until the grace period is over, then ends QEMU.
+  CompletableFuture<Exit> stop(Duration grace) {
+    // The signal does nothing. This stop thaws a frozen QEMU, and kills one that does not quit.
+    var killed = processes.stop(id(), Signal.CONT, grace.plus(QUIT_LIMIT));
+    var over = process.exit().thenApply(_ -> false);
+    var _ =
+        over.completeOnTimeout(true, grace.toNanos(), TimeUnit.NANOSECONDS)
+            .thenAccept(
+                late -> {
+                  if (late) {
+                    quit("the guest did not power off within its grace period");
+                  }
+                });
+    Thread.ofVirtual().name("machine-stop").start(() -> press(over));
+    return killed.thenCompose(_ -> exit);
+  }
+
+  private void press(Future<?> over) {
+    while (!over.isDone() && !closed) {
+      try {
+        if (!state().equals("running") && !resume()) {
+          quit("the guest was stopped while it migrated");
+          return;
+        }
+        qmp().execute("system_powerdown");
+      } catch (IOException e) {
+        LOG.debug("the power button of machine {} can't be pressed", id(), e);
+      }
+      LockSupport.parkNanos(PRESS_AGAIN.toNanos());
+    }
+  }
+
+  /// The signal does the same as QMP's `quit`, and needs no monitor that answers.
+  private void quit(String reason) {
+    verdict = reason;
+    var _ = processes.stop(id(), Signal.TERM, QUIT_LIMIT);
+  }
+
+  /// Reports the end of QEMU as the task's, after the clean-up.
+  void onEnd(Runnable cleanUp) {
+    Consumer<Exit> ended =
+        end -> {
+          close();
+          var explained = explain(end);
+          try {
+            cleanUp.run();
+          } finally {
+            exit.complete(explained);
+          }
+        };
+    var _ = process.exit().thenAcceptAsync(ended, Thread.ofVirtual().name("machine-exit")::start);
+  }
+
+  private Exit explain(Exit end) {
+    var said = "";
+    try {
+      said = MachineExit.lastWords(processes.directory(id()));
+    } catch (IOException e) {
+      LOG.debug("the log of machine {} can't be read", id(), e);
+    }
+    return MachineExit.of(end, said, verdict);
+  }
+
+  void close() {
+    closed = true;
+    var present = qmp;
+    if (present != null) {
+      present.close();
+    }
+  }
+}

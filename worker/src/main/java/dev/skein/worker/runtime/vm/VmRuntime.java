@@ -1,0 +1,452 @@
+package dev.skein.worker.runtime.vm;
+
+import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.TaskUsage;
+import dev.skein.host.file.FileTree;
+import dev.skein.host.file.KeyedLock;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.Signal;
+import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.Accelerator;
+import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.VmSupport;
+import dev.skein.worker.runtime.Exit;
+import dev.skein.worker.runtime.Provisions;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeDescription;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskRuntime;
+import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.container.MachineImages;
+import dev.skein.worker.runtime.log.LogOptions;
+import dev.skein.worker.runtime.log.LogReader;
+import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import dev.skein.worker.volume.VolumeStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs tasks as virtual machines. Each is a QEMU that a process runtime of its own supervises, so
+/// it outlives the daemon like any process. That runtime is opened with the first machine.
+public final class VmRuntime implements TaskRuntime {
+  private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
+
+  private final Path directory;
+  private final String daemonId;
+  private final MachineImages images;
+  private final VolumeStore volumes;
+  private final InstantSource clock;
+  private final Qemu qemu = new Qemu(MachineDirectory.SHARED);
+  private final Map<String, Machine> machines = new ConcurrentHashMap<>();
+
+  /// The task whose QEMU has a volume open, or is about to, by the volume's name.
+  private final Map<String, String> opened = new ConcurrentHashMap<>();
+
+  private final KeyedLock cleaning = new KeyedLock();
+  private volatile @Nullable ProcessRuntime supervisor;
+  private volatile boolean emulation;
+
+  /// A machine that migrates to this node.
+  ///
+  /// @param volumes has `NAME/_data` for each of its volumes, in which missing disks are made
+  /// @param bytes the sizes of the disks, by [Disk#node]
+  /// @param seed see [Machine#seed]
+  @SuppressWarnings("ArrayRecordComponent")
+  public record Arrival(Path volumes, Map<String, Long> bytes, byte[] seed) {}
+
+  /// Starts nothing; call [#adopt] next.
+  ///
+  /// @param directory the runtime's own, absolute; made with the first machine
+  /// @param containers has the node's images and volumes
+  public VmRuntime(
+      Path directory, String daemonId, ContainerRuntime containers, InstantSource clock) {
+    this.directory = directory;
+    this.daemonId = daemonId;
+    this.clock = clock;
+    volumes = containers.volumes();
+    images = new MachineImages(containers, id -> !Files.notExists(directory(id).path()));
+  }
+
+  /// Sets whether machines may run without KVM.
+  public void allowEmulation(boolean allowed) {
+    emulation = allowed;
+  }
+
+  /// Sets who is told when [#describe] has changed, on any thread.
+  public void onChange(Runnable listener) {
+    qemu.onChange(listener);
+  }
+
+  private MachineDirectory directory(String taskId) {
+    return new MachineDirectory(directory.resolve("machines").resolve(taskId));
+  }
+
+  private synchronized ProcessRuntime processes() throws IOException {
+    var present = supervisor;
+    if (present == null) {
+      Files.createDirectories(directory.resolve("machines"));
+      var config = ProcessRuntimeConfig.of(directory, daemonId + ".machines", List.of());
+      present = ProcessRuntime.open(config, clock);
+      supervisor = present;
+    }
+    return present;
+  }
+
+  @Override
+  public RuntimeKind kind() {
+    return RuntimeKind.VM;
+  }
+
+  /// What this node offers. Throws with the reason if it can't run machines.
+  private VmSupport support(boolean wait) throws IOException {
+    Qemu.program();
+    images.requireStore();
+    var examination = qemu.support();
+    if (!wait && !examination.isDone()) {
+      throw new IOException("QEMU is being examined");
+    }
+    try {
+      var support = examination.join();
+      if (support.getAccelerator() != Accelerator.ACCELERATOR_KVM && !emulation) {
+        throw new IOException(
+            "KVM does not work on this node: enable hardware virtualization, or start the daemon"
+                + " with --allow-emulation");
+      }
+      return support;
+    } catch (CompletionException e) {
+      throw new IOException("QEMU does not work: " + e.getMessage(), e);
+    }
+  }
+
+  @Override
+  public RuntimeDescription describe() {
+    try {
+      var support = support(false);
+      var features =
+          support.getUefi()
+              ? List.<Feature>of()
+              : List.of(new Feature("UEFI", false, "install the package ovmf"));
+      return new RuntimeDescription("", features, support);
+    } catch (IOException e) {
+      return new RuntimeDescription(String.valueOf(e.getMessage()), List.of());
+    }
+  }
+
+  @Override
+  public FetchedMachine fetch(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    var node = support(true);
+    return new FetchedMachine(images.fetch(taskId, names.getFirst(), progress), node);
+  }
+
+  /// A machine whose image is here.
+  public final class FetchedMachine implements Fetched {
+    private final MachineImages.Image image;
+    private final VmSupport node;
+
+    private FetchedMachine(MachineImages.Image image, VmSupport node) {
+      this.image = image;
+      this.node = node;
+    }
+
+    @Override
+    public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
+      var prepared = prepare(spec, mount -> acquire(spec.id(), mount));
+      return given -> {
+        try (var _ = volumes.start(spec.id())) {
+          return launch(spec.id(), prepared, given, Map.of(), seed(spec, given)).view();
+        }
+      };
+    }
+
+    /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
+    ///
+    /// @param spec with the hardware that the machine has
+    public Machine receive(TaskSpec spec, Provisions given, Arrival arrival)
+        throws RuntimeRejection, IOException {
+      var id = spec.id();
+      var prepared =
+          prepare(
+              spec,
+              mount -> {
+                var name = VolumeStore.name(mount.getSource(), id, mount.getTarget());
+                var data = arrival.volumes.resolve(name).resolve("_data");
+                return new DiskFiles.Place(name, Files.createDirectories(data));
+              });
+      Files.createFile(directory(id).hold());
+      Files.createFile(directory(id).arriving());
+      try {
+        return launch(id, prepared, given, arrival.bytes, arrival.seed);
+      } catch (IOException | RuntimeException | RuntimeRejection e) {
+        remove(id);
+        throw e;
+      }
+    }
+
+    private PreparedMachine prepare(TaskSpec spec, PreparedMachine.Volumes places)
+        throws RuntimeRejection, IOException {
+      var id = spec.id();
+      if (machines.containsKey(id)) {
+        throw new RuntimeRejection("task " + id + " exists on this node already");
+      }
+      processes();
+      // An earlier daemon may have prepared it.
+      remove(id);
+      try {
+        directory(id).create();
+        return new PreparedMachine(
+            spec, directory(id), image, images.hold(id, image), node, places);
+      } catch (IOException | RuntimeException | RuntimeRejection e) {
+        remove(id);
+        throw e;
+      }
+    }
+  }
+
+  /// cloud-init's disk, or nothing.
+  @SuppressWarnings("unused")
+  private static byte[] seed(TaskSpec spec, Provisions given) {
+    return new byte[0];
+  }
+
+  private DiskFiles.Place acquire(String taskId, MountSpec mount)
+      throws IOException, RuntimeRejection {
+    var request =
+        CreateVolumeRequest.newBuilder()
+            .setName(mount.getSource())
+            .putAllLabels(mount.getVolumeOptions().getLabelsMap());
+    var volume = volumes.acquire(request.build(), taskId, mount.getTarget());
+    if (volume.getOptionsCount() > 0) {
+      throw new RuntimeRejection(
+          "volume " + volume.getName() + " has driver options, so it can't hold a disk");
+    }
+    return new DiskFiles.Place(volume.getName(), Path.of(volume.getMountpoint()));
+  }
+
+  private Machine launch(
+      String id, PreparedMachine prepared, Provisions given, Map<String, Long> sizes, byte[] seed)
+      throws RuntimeRejection, IOException {
+    try (var files = new DiskFiles(sizes)) {
+      for (var volume : prepared.volumes()) {
+        var other = opened.putIfAbsent(volume, id);
+        if (other != null) {
+          throw new RuntimeRejection(
+              "volume %s is a disk of task %s, which runs: two machines can't share a disk"
+                  .formatted(volume, other));
+        }
+      }
+      var machine = prepared.launch(processes(), given, files, seed);
+      machines.put(id, machine);
+      watch(machine);
+      machine.awaitMonitor();
+      machine.begin();
+      return machine;
+    } catch (IOException | RuntimeException | RuntimeRejection e) {
+      // The log stays, with QEMU's reason.
+      if (processes().has(id)) {
+        processes().stop(id, Signal.KILL, Duration.ZERO).join();
+      }
+      retire(id);
+      throw e;
+    }
+  }
+
+  private void watch(Machine machine) {
+    machine.onEnd(
+        () -> {
+          try {
+            retire(machine.id());
+          } catch (IOException e) {
+            LOG.warn(
+                "machine {} is cleaned up when it is removed: {}", machine.id(), e.getMessage());
+          }
+        });
+  }
+
+  /// Gives up what only a running machine needs. Its volumes stay held until it is removed.
+  private void retire(String id) throws IOException {
+    opened.values().removeIf(id::equals);
+    cleaning.exclusively(
+        id,
+        () -> {
+          if (Files.exists(directory(id).path())) {
+            directory(id).retire();
+            images.release(id);
+          }
+          return id;
+        });
+  }
+
+  /// A started machine, which may be arriving. Throws [NoSuchFileException] for an unknown task.
+  public Machine machine(String taskId) throws NoSuchFileException {
+    var machine = machines.get(taskId);
+    if (machine == null) {
+      throw new NoSuchFileException("task " + taskId + " is not on this node");
+    }
+    return machine;
+  }
+
+  /// The machines that were received, and neither admitted nor removed.
+  public List<Machine> arriving() {
+    return machines.values().stream().filter(machine -> !has(machine.id())).toList();
+  }
+
+  /// Makes a task of a received machine, whose volumes are in their places now. It stays held.
+  /// Can be repeated.
+  public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
+    var machine = machine(taskId);
+    var options = machine.spec().container();
+    for (var mount : options == null ? List.<MountSpec>of() : options.spec().getMountsList()) {
+      acquire(taskId, mount);
+    }
+    Files.deleteIfExists(directory(taskId).arriving());
+    return machine.view();
+  }
+
+  @Override
+  public Map<String, RunningTask> adopt() throws IOException {
+    var found = new HashMap<String, RunningTask>();
+    if (!Files.exists(directory)) {
+      return found;
+    }
+    for (var process : processes().adopt().values()) {
+      var id = process.id();
+      var machine = Machine.adopt(directory(id), process, processes());
+      machines.put(id, machine);
+      if (machine.runs()) {
+        machine.disks().forEach(disk -> opened.put(disk.volume(), id));
+        machine.attendLater();
+      }
+      watch(machine);
+      if (has(id)) {
+        found.put(id, machine.view());
+      }
+    }
+    for (var id : directories()) {
+      try {
+        if (!machines.containsKey(id)) {
+          remove(id);
+        }
+      } catch (IOException e) {
+        LOG.warn("machine {} was never started and can't be removed yet: {}", id, e.getMessage());
+      }
+    }
+    return found;
+  }
+
+  private List<String> directories() throws IOException {
+    try (var entries = Files.list(directory.resolve("machines"))) {
+      return entries.map(entry -> entry.getFileName().toString()).toList();
+    }
+  }
+
+  @Override
+  public boolean has(String taskId) {
+    return machines.containsKey(taskId) && !Files.exists(directory(taskId).arriving());
+  }
+
+  /// [Signal#KILL] pulls the plug. Anything else is the power button.
+  @Override
+  public CompletableFuture<Exit> stop(String taskId, @Nullable Signal signal, Duration grace) {
+    try {
+      return machine(taskId).stop(Signal.KILL.equals(signal) ? Duration.ZERO : grace);
+    } catch (NoSuchFileException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  @Override
+  public @Nullable Object awaitThaw(String taskId) throws InterruptedException {
+    var present = supervisor;
+    return present == null ? null : present.awaitThaw(taskId);
+  }
+
+  @Override
+  public void remove(String taskId) throws IOException {
+    var present = supervisor;
+    if (present == null) {
+      return;
+    }
+    present.remove(taskId);
+    var machine = machines.get(taskId);
+    if (machine != null) {
+      // Its clean-up must not hit a machine of the same id that migrates back.
+      machine.view().exit().join();
+    }
+    retire(taskId);
+    volumes.release(taskId::equals);
+    FileTree.delete(directory(taskId).path());
+    machines.remove(taskId);
+  }
+
+  /// The traffic is that of the guest's cards. The namespace's other links carry the same packets.
+  @Override
+  public TaskUsage usage(String taskId) throws IOException {
+    var machine = machine(taskId);
+    var usage = processes().usage(taskId);
+    if (!machine.runs()) {
+      return usage;
+    }
+    var taps =
+        ProcFs.linkTraffic(machine.pid()).stream()
+            .filter(link -> machine.taps().contains(link.name()))
+            .toList();
+    return usage.withLinks(
+        taps.stream().mapToLong(ProcFs.LinkTraffic::sentBytes).sum(),
+        taps.stream().mapToLong(ProcFs.LinkTraffic::receivedBytes).sum());
+  }
+
+  @Override
+  public LogReader logs(String taskId, LogOptions options) throws IOException {
+    return processes().logs(machine(taskId).id(), options);
+  }
+
+  @Override
+  public Map<String, List<String>> warnings() throws IOException {
+    var present = supervisor;
+    var warnings = new HashMap<>(present == null ? Map.of() : present.warnings());
+    for (var machine : machines.values()) {
+      if (machine.waitsForDiskSpace()) {
+        var all = new ArrayList<>(warnings.getOrDefault(machine.id(), List.of()));
+        all.add("the guest is paused because the node's disk is full. Free space, and it goes on.");
+        warnings.put(machine.id(), all);
+      }
+    }
+    return warnings;
+  }
+
+  @Override
+  public void purge() throws IOException {
+    adopt();
+    for (var id : List.copyOf(machines.keySet())) {
+      remove(id);
+    }
+  }
+
+  @Override
+  public void close() {
+    qemu.onChange(() -> {});
+    machines.values().forEach(Machine::close);
+    var present = supervisor;
+    if (present != null) {
+      present.close();
+    }
+  }
+}

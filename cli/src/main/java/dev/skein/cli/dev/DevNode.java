@@ -163,6 +163,7 @@ public record DevNode(String name, String address, Path directory) {
             socket().toString(),
             "--data-root",
             data().toString(),
+            "--allow-emulation",
             "--hostname",
             name));
     if (Files.exists(optionsFile())) {

@@ -83,15 +83,11 @@ public final class Machine {
     try {
       return new Machine(directory, directory.read(), process, processes);
     } catch (IOException e) {
-      var unknown = new MachineDirectory.Note(0, "", List.of(), List.of());
+      var unknown = new MachineDirectory.Note(0, "", List.of());
       var machine = new Machine(directory, unknown, process, processes);
       machine.quit("the machine can't be taken over: " + e.getMessage());
       return machine;
     }
-  }
-
-  long pid() {
-    return process.pid();
   }
 
   public String id() {
@@ -111,16 +107,12 @@ public final class Machine {
     return note.disks();
   }
 
-  List<String> taps() {
-    return note.taps();
-  }
-
   /// The user that QEMU runs as.
   public int uid() {
     return note.uid();
   }
 
-  /// @param name [#SERIAL], [#SCREEN] or [#AGENT]
+  /// The address of [#SERIAL], [#SCREEN] or [#AGENT].
   public Path socket(String name) {
     return MachineDirectory.sockets(note.uid()).resolve(name);
   }

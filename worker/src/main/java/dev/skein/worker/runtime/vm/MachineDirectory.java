@@ -38,8 +38,7 @@ record MachineDirectory(Path path) {
   /// What the next daemon must know of a started machine.
   ///
   /// @param status a [VmStatus] in Base64
-  /// @param taps the names of its tap devices
-  record Note(int uid, String status, List<Disk> disks, List<String> taps) {}
+  record Note(int uid, String status, List<Disk> disks) {}
 
   String id() {
     return path.getFileName().toString();

@@ -119,8 +119,7 @@ final class PreparedMachine {
     for (var drive : files.drives()) {
       command.drive(drive);
     }
-    var taps = taps(given);
-    command.network(taps);
+    command.network(given.network() == null ? List.of() : given.network().cards());
     for (var address : hardware.getPciDevicesList()) {
       command.pciDevice(address, vfioGroup(address));
     }
@@ -134,8 +133,7 @@ final class PreparedMachine {
         new MachineDirectory.Note(
             directory.claimUser(),
             Base64.getEncoder().encodeToString(status.build().toByteArray()),
-            files.drives().stream().map(DiskFiles.Drive::disk).toList(),
-            taps.stream().map(QemuCommand.Tap::name).toList());
+            files.drives().stream().map(DiskFiles.Drive::disk).toList());
     directory.write(note);
     var words = new ArrayList<>(List.of("unshare", "--mount", "--propagation=slave", "bash"));
     words.addAll(
@@ -163,10 +161,6 @@ final class PreparedMachine {
             .prepare(qemu)
             .start(new Provisions(Map.of(), given.metadata(), given.network(), List.of()));
     return new Machine(directory, note, process, processes);
-  }
-
-  private static List<QemuCommand.Tap> taps(Provisions given) {
-    return given.network() == null ? List.of() : List.of();
   }
 
   private void open(DiskFiles files, VmSpec hardware, byte[] seed)

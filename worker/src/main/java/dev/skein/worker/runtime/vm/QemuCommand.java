@@ -5,6 +5,7 @@ import com.google.gson.JsonObject;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.DiskBus;
+import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.NetworkCard;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -30,9 +31,6 @@ final class QemuCommand {
   private final VmSpec hardware;
   private int descriptors;
   private int attached;
-
-  /// A network card's tap device, in the task's namespace.
-  record Tap(String name, String mac, int mtu) {}
 
   /// The machine starts paused.
   QemuCommand(String taskId, VmSpec hardware, Accelerator accelerator) {
@@ -176,19 +174,23 @@ final class QemuCommand {
     return id;
   }
 
-  void network(List<Tap> taps) {
+  void network(List<GuestCard> taps) {
     if (!taps.isEmpty()) {
       jail.addAll(List.of("-d", "/dev/net/tun"));
     }
     for (var index = 0; index < taps.size(); index++) {
       var tap = taps.get(index);
-      add("-netdev", "tap,id=net%d,ifname=%s,script=no,downscript=no".formatted(index, tap.name));
+      add(
+          "-netdev",
+          "tap,id=net%d,ifname=%s,script=no,downscript=no".formatted(index, tap.getTap()));
       var card = hardware.getNetworkCard();
       var model =
           card == NetworkCard.NETWORK_CARD_VIRTIO
-              ? "virtio-net-pci,host_mtu=" + tap.mtu
+              ? "virtio-net-pci,host_mtu=" + tap.getMtu()
               : Vms.name(card);
-      device("%1$s,id=card%2$d,netdev=net%2$d,mac=%3$s,romfile=".formatted(model, index, tap.mac));
+      device(
+          "%1$s,id=card%2$d,netdev=net%2$d,mac=%3$s,romfile="
+              .formatted(model, index, tap.getMac()));
     }
   }
 

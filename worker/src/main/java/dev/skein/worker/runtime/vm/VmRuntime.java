@@ -4,7 +4,6 @@ import dev.skein.host.cgroup.Feature;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
-import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Accelerator;
@@ -396,26 +395,19 @@ public final class VmRuntime implements TaskRuntime {
     machines.remove(taskId);
   }
 
-  /// The traffic is that of the guest's cards. The namespace's other links carry the same packets.
   @Override
   public TaskUsage usage(String taskId) throws IOException {
-    var machine = machine(taskId);
-    var usage = processes().usage(taskId);
-    if (!machine.runs()) {
-      return usage;
-    }
-    var taps =
-        ProcFs.linkTraffic(machine.pid()).stream()
-            .filter(link -> machine.taps().contains(link.name()))
-            .toList();
-    return usage.withLinks(
-        taps.stream().mapToLong(ProcFs.LinkTraffic::sentBytes).sum(),
-        taps.stream().mapToLong(ProcFs.LinkTraffic::receivedBytes).sum());
+    return supervisorOf(taskId).usage(taskId);
+  }
+
+  private ProcessRuntime supervisorOf(String taskId) throws IOException {
+    machine(taskId);
+    return processes();
   }
 
   @Override
   public LogReader logs(String taskId, LogOptions options) throws IOException {
-    return processes().logs(machine(taskId).id(), options);
+    return supervisorOf(taskId).logs(taskId, options);
   }
 
   @Override

@@ -70,6 +70,7 @@ final class CommandTree {
                 () -> CommandTree.provided("chaos")),
             new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf),
             new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
+            new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
             new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
             new Entry("stats", "Show what tasks use", Stats::everyTask),
             new Entry("top", "Show what nodes and services use", Stats::cluster),

@@ -8,12 +8,14 @@ import dev.skein.api.json.SpecChanges;
 import dev.skein.model.Credential;
 import dev.skein.model.Principals;
 import dev.skein.model.ServiceCounts;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CommitImageRequest;
 import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CreateTokenRequest;
@@ -257,6 +259,8 @@ final class AuditEntry {
   private void command(ExecConfig config) {
     if (config.getCmdCount() > 0) {
       detail("Program", config.getCmd(0).split("[\\s=]", 2)[0]);
+    } else if (config.getConsole() != Console.CONSOLE_UNSPECIFIED) {
+      detail("Console", Vms.name(config.getConsole()));
     }
     detail("User", config.getUser());
   }

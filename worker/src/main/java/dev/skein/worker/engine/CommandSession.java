@@ -34,9 +34,9 @@ final class CommandSession implements Session {
 
   @Override
   public int carry(Calls.Sink<ExecOutput> sink) throws Exception {
-    var copies = new ArrayList<FutureTask<Pipe>>();
+    var copies = new ArrayList<FutureTask<UserCommand.Output>>();
     try {
-      for (var pipe : command.stdio().outputs()) {
+      for (var pipe : command.outputs()) {
         var isStdout = copies.isEmpty();
         copies.add(new FutureTask<>(() -> copy(pipe, isStdout, sink)));
         Thread.ofVirtual().name("exec-output").start(copies.getLast());
@@ -54,7 +54,8 @@ final class CommandSession implements Session {
     }
   }
 
-  private Pipe copy(Pipe pipe, boolean isStdout, Calls.Sink<ExecOutput> sink)
+  private UserCommand.Output copy(
+      UserCommand.Output pipe, boolean isStdout, Calls.Sink<ExecOutput> sink)
       throws IOException, InterruptedException {
     var lateMillis = 0L;
     var lateBytes = 0;
@@ -80,7 +81,7 @@ final class CommandSession implements Session {
 
   @Override
   public void write(ByteString bytes) throws IOException, InterruptedException {
-    command.stdio().input().write(bytes);
+    command.write(bytes);
   }
 
   /// A terminal's input ends only when its user has gone.

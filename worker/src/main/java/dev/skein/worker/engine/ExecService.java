@@ -3,6 +3,7 @@ package dev.skein.worker.engine;
 import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.Empty;
+import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
@@ -80,8 +81,13 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     if (run.hasAttach()) {
       return new AttachSession(containers, run);
     }
-    return new CommandSession(
-        TaskRuntime.holding(runtimes, run.getTarget()).exec(run), run.getConfig().getTty(), clock);
+    var runtime = TaskRuntime.holding(runtimes, run.getTarget());
+    var console = run.getConfig().getConsole();
+    var command =
+        console == Console.CONSOLE_UNSPECIFIED
+            ? runtime.exec(run)
+            : runtime.console(run.getTarget(), console);
+    return new CommandSession(command, run.getConfig().getTty(), clock);
   }
 
   private void announce(ExecRun run, String action, Map<String, String> details) {

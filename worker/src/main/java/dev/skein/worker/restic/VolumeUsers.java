@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Freezer;
-import dev.skein.host.process.Pipe;
 import dev.skein.model.GoDuration;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.AssignedTask;
@@ -13,6 +12,7 @@ import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.io.IOException;
@@ -138,7 +138,7 @@ record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clo
     var threads = Executors.newVirtualThreadPerTaskExecutor();
     String failure;
     try (var command = containers.exec(run.build())) {
-      for (var pipe : command.stdio().outputs()) {
+      for (var pipe : command.outputs()) {
         var _ = threads.submit(() -> keepEnd(pipe, tail));
       }
       int code = threads.submit(command::await).get(limit.toMillis(), TimeUnit.MILLISECONDS);
@@ -175,7 +175,8 @@ record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clo
             .formatted(wanted.isEmpty() ? "" : " of " + wanted));
   }
 
-  private static Pipe keepEnd(Pipe pipe, AtomicReference<ByteString> tail)
+  private static UserCommand.Output keepEnd(
+      UserCommand.Output pipe, AtomicReference<ByteString> tail)
       throws IOException, InterruptedException {
     for (var next = pipe.read(); next != null; next = pipe.read()) {
       tail.accumulateAndGet(

@@ -3,6 +3,7 @@ package dev.skein.worker.runtime;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
+import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
@@ -93,6 +94,13 @@ public interface TaskRuntime extends AutoCloseable {
   /// Throws [NoSuchFileException] for a task that does not run.
   default UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
     throw new RuntimeRejection(kind().plural() + " can't run commands");
+  }
+
+  /// Connects a user with a virtual machine's serial port or screen.
+  ///
+  /// Throws [NoSuchFileException] for a task that does not run.
+  default UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
+    throw new RuntimeRejection(kind().plural() + " have no console: use skein exec");
   }
 
   /// Waits while a backup has frozen the task. Returns something else after each freeze.

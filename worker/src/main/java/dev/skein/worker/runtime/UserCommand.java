@@ -1,19 +1,47 @@
 package dev.skein.worker.runtime;
 
+import com.google.protobuf.ByteString;
 import dev.skein.proto.v1.TerminalSize;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// A command that a user runs in a task, with its streams. Thread-safe; calls block.
 public interface UserCommand extends Closeable {
   /// The variable that marks a command's processes with its id.
   String MARK = "SKEIN_EXEC";
 
-  /// The daemon's ends of its streams.
-  Stdio stdio();
+  /// A stream that a command writes.
+  @FunctionalInterface
+  interface Output {
+    /// The next bytes, which may be none; null at the end.
+    @Nullable ByteString read() throws IOException, InterruptedException;
+  }
+
+  /// A process of this node.
+  interface Piped extends UserCommand {
+    /// The daemon's ends of its streams.
+    Stdio stdio();
+
+    @Override
+    default List<Output> outputs() {
+      return stdio().outputs().stream().<Output>map(pipe -> pipe::read).toList();
+    }
+
+    @Override
+    default void write(ByteString bytes) throws IOException, InterruptedException {
+      stdio().input().write(bytes);
+    }
+  }
+
+  /// Standard output, then standard error unless it has a terminal.
+  List<Output> outputs();
+
+  /// Blocks until it has room for this input.
+  void write(ByteString bytes) throws IOException, InterruptedException;
 
   /// Lets it read the end of its input.
   void endInput() throws IOException;

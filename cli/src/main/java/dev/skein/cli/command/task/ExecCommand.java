@@ -15,14 +15,23 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.Terminal;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/// `skein exec`
+/// `skein exec` and `skein console`
 public final class ExecCommand {
   /// How often the terminal's size is read: Java has no public API for SIGWINCH.
   private static final long RESIZE_NANOS = 300_000_000;
+
+  private static final Input ALL = InputStream::transferTo;
+
+  /// Decides how much of standard input is sent.
+  private interface Input {
+    void copy(InputStream from, OutputStream to) throws IOException;
+  }
 
   private ExecCommand() {}
 
@@ -46,19 +55,63 @@ public final class ExecCommand {
         .does(ExecCommand::run);
   }
 
+  public static Leaf console() {
+    return Leaf.of(
+            "[OPTIONS] SERVICE[.SLOT|.NODE]|TASK",
+            "Attach to the serial console of a virtual machine, on whichever node it is. It begins"
+                + " with the recent output. Ctrl-] detaches, and the machine keeps running.")
+        .flags(
+            Flag.string("detach-keys", "string", "The keys that detach, such as ctrl-p,ctrl-q")
+                .reading(DetachKeys::parse))
+        .naming(Naming.SERVICES)
+        .examples("skein console erp", "skein console --detach-keys ctrl-p,ctrl-q erp.2")
+        .does(ExecCommand::attach);
+  }
+
+  private static int attach(CommandContext context, Arguments arguments) throws IOException {
+    List<DetachKeys> given = arguments.all("detach-keys", DetachKeys.class);
+    DetachKeys keys = given.isEmpty() ? DetachKeys.parse("ctrl-]") : given.getLast();
+    boolean tty = !Terminal.size().isEmpty();
+    JsonObject config = new JsonObject();
+    config.addProperty("Console", "serial");
+    config.addProperty("Tty", tty);
+    config.addProperty("AttachStdin", true);
+    config.addProperty("AttachStdout", true);
+    if (tty) {
+      context.err().println("Press " + keys.names() + " to detach.");
+    }
+    int code = connect(context, arguments, config, tty, tty ? keys::copy : ALL, List.of());
+    if (tty) {
+      context.err().println();
+    }
+    return code;
+  }
+
   private static int run(CommandContext context, Arguments arguments) throws IOException {
-    String target = ForEachArgument.requireName(arguments.argument(0));
     boolean tty = arguments.is("tty");
     boolean interactive = arguments.is("interactive");
     List<Integer> size = tty ? Terminal.size() : List.of();
+    JsonObject config = config(context, arguments, size);
+    return connect(context, arguments, config, tty && interactive, interactive ? ALL : null, size);
+  }
+
+  private static int connect(
+      CommandContext context,
+      Arguments arguments,
+      JsonObject config,
+      boolean raw,
+      @Nullable Input input,
+      List<Integer> size)
+      throws IOException {
+    String target = ForEachArgument.requireName(arguments.argument(0));
     String exec;
     try (EngineClient client = context.client();
-        Terminal _ = tty && interactive ? Terminal.raw() : null) {
+        Terminal _ = raw ? Terminal.raw() : null) {
       String create = Query.of("/skein/v1/services", target).path("/exec").toString();
-      exec = "/exec/" + Json.text(client.post(create, config(context, arguments, size)), "Id");
+      exec = "/exec/" + Json.text(client.post(create, config), "Id");
       EngineClient.Duplex streams = client.duplex(exec + "/start");
-      if (interactive) {
-        Thread.ofPlatform().daemon().start(() -> sendInput(streams.sent()));
+      if (input != null) {
+        Thread.ofPlatform().daemon().start(() -> sendInput(input, streams.sent()));
       }
       if (!size.isEmpty()) {
         Thread.ofPlatform().daemon().start(() -> followSize(context, exec, size));
@@ -108,9 +161,9 @@ public final class ExecCommand {
     return true;
   }
 
-  private static void sendInput(OutputStream sent) {
+  private static void sendInput(Input input, OutputStream sent) {
     try (sent) {
-      System.in.transferTo(sent);
+      input.copy(System.in, sent);
     } catch (IOException ended) {
       // The command ended before it had read everything.
     }

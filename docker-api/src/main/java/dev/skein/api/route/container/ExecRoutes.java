@@ -18,6 +18,7 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Reply;
 import dev.skein.api.route.log.LogStream;
 import dev.skein.model.Principals;
+import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ContainerResize;
 import dev.skein.proto.v1.CreatedExec;
 import dev.skein.proto.v1.ExecAttach;
@@ -124,8 +125,9 @@ public final class ExecRoutes {
   }
 
   private static ExecConfig checked(ExecConfig config) {
-    if (config.getCmdCount() == 0) {
-      throw badRequest("No exec command specified");
+    var isConsole = config.getConsole() != Console.CONSOLE_UNSPECIFIED;
+    if (isConsole == (config.getCmdCount() > 0)) {
+      throw badRequest(isConsole ? "a console takes no command" : "No exec command specified");
     }
     if (config.getSerializedSize() > CONFIG_BYTES_MAX) {
       throw badRequest("the command and its environment exceed " + CONFIG_BYTES_MAX + " bytes");
@@ -223,8 +225,8 @@ public final class ExecRoutes {
             .setOpenStdin(config.getAttachStdin());
     Optional.ofNullable(exec.exitCode()).ifPresent(info::setExitCode);
     info.getProcessConfigBuilder()
-        .setEntrypoint(config.getCmd(0))
-        .addAllArguments(config.getCmdList().subList(1, config.getCmdCount()))
+        .setEntrypoint(config.getCmdList().stream().findFirst().orElse(""))
+        .addAllArguments(config.getCmdList().stream().skip(1).toList())
         .setTty(config.getTty())
         .setUser(config.getUser());
     return info.build();

@@ -20,7 +20,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /// A user's command in a container. The shim copies between its streams and our FIFOs.
-final class ContainerCommand implements UserCommand {
+final class ContainerCommand implements UserCommand.Piped {
   private final Engine engine;
   private final ProcessRequest process;
   private final Stdio stdio;

@@ -18,7 +18,7 @@ import java.util.List;
 /// A user's command beside a task of the process runtime.
 ///
 /// @param tree the command and all that it starts
-record ProcessCommand(Process process, Stdio stdio, ProcessTree tree) implements UserCommand {
+record ProcessCommand(Process process, Stdio stdio, ProcessTree tree) implements UserCommand.Piped {
   /// The child opens the terminal: it could become the daemon's own if the daemon did.
   private static final String ON_TERMINAL = "exec \"$@\" <>\"$0\" >&0 2>&0";
 

@@ -127,6 +127,9 @@ public final class ContainerSettings {
         spec.getOomScoreAdj() >= -OOM_SCORE_MAX && spec.getOomScoreAdj() <= OOM_SCORE_MAX,
         "oom-score-adj " + spec.getOomScoreAdj() + " must be between -1000 and 1000");
     require(spec.getShmSize() >= 0, "invalid shm-size " + spec.getShmSize());
+    require(
+        !spec.getSystem() || !(spec.getInit() || spec.getHostPid()),
+        "a system container's own init is process 1: it takes neither init nor pid=host");
     checkNames(spec);
     checkUlimits(spec.getUlimitsList());
     checkPrivileges(spec.getPrivileges());

@@ -81,6 +81,12 @@ public record TaskSpec(
         id, command, env, workdir, user, stopSignal, stopGrace, newLimits, metadata, container);
   }
 
+  /// This task with another stop signal.
+  public TaskSpec withStopSignal(Signal signal) {
+    return new TaskSpec(
+        id, command, env, workdir, user, signal, stopGrace, limits, metadata, container);
+  }
+
   /// This task as a container.
   public TaskSpec withContainer(ContainerOptions options) {
     return new TaskSpec(

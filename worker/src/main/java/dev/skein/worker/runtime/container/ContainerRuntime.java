@@ -284,8 +284,13 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
   }
 
   private Furnished furnish(
-      TaskSpec whole, Image image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
+      TaskSpec merged, Image image, List<Mount> files, Map<MountSpec, MountedImage> mounted)
       throws RuntimeRejection, IOException {
+    var layers = ContainerUser.layers(files);
+    var whole =
+        OciSpec.container(merged).getSystem()
+            ? SystemContainer.complete(merged, image, layers)
+            : merged;
     var container = OciSpec.container(whole);
     if (ContainerSettings.isPrivileged(container) && !privileged) {
       throw new RuntimeRejection(ContainerSettings.NOT_PRIVILEGED);
@@ -293,8 +298,7 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
     var user =
         ContainerUser.resolve(
             whole.user() == null ? "" : whole.user(), container.getGroupsList(), files);
-    var copyUp =
-        new CopyUp(volumes, ContainerUser.layers(files), services.directory(whole.id()).work());
+    var copyUp = new CopyUp(volumes, layers, services.directory(whole.id()).work());
     return new Furnished(
         whole, image, user, files, new TaskMounts(whole.id(), container, copyUp, mounted));
   }
@@ -320,8 +324,13 @@ public final class ContainerRuntime extends SupervisingRuntime<ContainerTask> {
       var made =
           OciSpec.of(
               spec, given.network(), ready.user, cgroup(id), services.containment().limitsSwap());
-      ready.mounts.apply(
-          made, HostFiles.write(directory.work(), id, container, given.network()), binds);
+      var defaults =
+          new ArrayList<>(HostFiles.write(directory.work(), id, container, given.network()));
+      if (container.getSystem()) {
+        SystemContainer.contain(made, spec, services.containment());
+        defaults.addAll(SystemContainer.masks(ContainerUser.layers(ready.files)));
+      }
+      ready.mounts.apply(made, defaults, binds);
       ContainerCommand.setSize(made.getAsJsonObject("process"), size);
       for (var warning : Confinement.cutLimits(container)) {
         log.say(warning);

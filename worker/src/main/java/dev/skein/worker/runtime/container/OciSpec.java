@@ -37,7 +37,8 @@ final class OciSpec {
 
   /// The task as its image and its service together have it: command, directory, stop signal and
   /// user are all there afterwards.
-  static TaskSpec merge(TaskSpec task, Image image) throws RuntimeRejection {
+  static TaskSpec merge(TaskSpec task, Image given) throws RuntimeRejection {
+    var image = container(task).getSystem() ? SystemContainer.booted(given) : given;
     var nanoCpus = task.limits().nanoCpus();
     if (nanoCpus > 0 && nanoCpus < Limits.MIN_NANO_CPUS) {
       throw new RuntimeRejection(
@@ -83,7 +84,7 @@ final class OciSpec {
     }
   }
 
-  private static ContainerOptions options(TaskSpec task) {
+  static ContainerOptions options(TaskSpec task) {
     return Objects.requireNonNull(task.container(), "a container has an image");
   }
 

@@ -24,13 +24,15 @@ for (const name of ["index.html", "icon.svg"]) await copyFile(`${sources}/${name
 const libraries = Object.keys(metafile.inputs).flatMap(
   (path) => /^node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
 );
+const licences = { "@novnc/novnc": ["LICENSE.txt", "AUTHORS", "docs/LICENSE.MPL-2.0", "vendor/pako/LICENSE"] };
 const components = [];
 let notice = "";
 for (const directory of [...new Set(libraries)].sort()) {
   const { name, version, license } = JSON.parse(await readFile(`${directory}/package.json`, "utf8"));
   const purl = `pkg:npm/${name.replace("@", "%40")}@${version}`;
   components.push({ type: "library", "bom-ref": purl, name, version, purl, licenses: [{ license: { id: license } }] });
-  notice += `${purl}\n\n${await readFile(`${directory}/LICENSE`, "utf8")}\n`;
+  notice += `${purl}\n\n`;
+  for (const file of licences[name] ?? ["LICENSE"]) notice += `${await readFile(`${directory}/${file}`, "utf8")}\n`;
 }
 await mkdir(`${classes}/META-INF`, { recursive: true });
 await writeFile(`${classes}/META-INF/NOTICE`, notice);

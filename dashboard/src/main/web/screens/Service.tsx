@@ -27,6 +27,7 @@ export function Service({ name }: { name: string }): VNode {
         row && (
           <>
             {row.RunningTasks} of {count(row.WantedTasks, "task")} running · {row.Mode} · {row.Image}
+            {row.Machine && ` · virtual machine with ${row.Machine}`}
             {row.Stack && (
               <>
                 {" · in the stack "}
@@ -55,7 +56,7 @@ function Details({
   const { Rollout, Changes } = view;
   return (
     <Tabs
-      hidden={manages ? [] : ["logs", "terminal"]}
+      hidden={manages ? [] : ["logs", "terminal", "console", "screen"]}
       tabs={{
         overview: () => (
           <>
@@ -66,12 +67,17 @@ function Details({
             )}
             {view.Explanation && <Explanation explanation={view.Explanation} service={service} />}
             <Tasks of={{ service: service.ID }} opensTerminals={manages} />
+            {service.Machine && <Facts title="Virtual machine" facts={view.Hardware} />}
             <Charts of={{ service: service.ID }} />
             <Events events={view.Events} limit={10} />
           </>
         ),
         logs: () => <Logs services={[service.ID]} words={["service", "logs"]} name={service.Name} />,
-        terminal: () => <Terminal service={service} />,
+        ...(service.Machine && {
+          console: () => <Terminal service={service} kind="console" />,
+          screen: () => <Terminal service={service} kind="screen" />,
+        }),
+        terminal: () => <Terminal service={service} kind="terminal" />,
         routes: () => <RouteTable routes={view.Routes} />,
         settings: () => (
           <div class="columns">

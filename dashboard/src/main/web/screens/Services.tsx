@@ -31,7 +31,14 @@ export function ServiceList({ stack }: { stack?: string }): VNode {
         {
           title: "Name",
           sort: "name",
-          cell: (row) => <Named name={row.Name} link={href(["services", row.Name])} below={row.Image} />,
+          cell: (row) => (
+            <Named
+              name={row.Name}
+              link={href(["services", row.Name])}
+              tag={row.Machine && `VM, ${row.Machine}`}
+              below={row.Image}
+            />
+          ),
         },
         {
           title: "Condition",

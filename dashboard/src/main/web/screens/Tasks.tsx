@@ -1,8 +1,11 @@
 import type { VNode } from "preact";
-import { useWatch } from "../api/hooks";
+import { useRights, useWatch } from "../api/hooks";
 import { here, href } from "../router";
+import { capital } from "../text/format";
+import { Action } from "../ui/Action";
 import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
 import { Choices, Listing, Named, useChoice, useListQuery } from "../ui/Table";
+import { Migrate } from "./Migrate";
 
 const SCOPES = ["current", "with ended"];
 
@@ -11,6 +14,7 @@ export function Tasks(props: {
   opensTerminals?: boolean;
 }): VNode {
   const { of, opensTerminals = false } = props;
+  const { isAdmin } = useRights();
   const all = useChoice("tasks", SCOPES) !== "current";
   const live = useWatch("/skein/v1/views/tasks", { ...useListQuery(), ...of, all });
   return (
@@ -28,7 +32,9 @@ export function Tasks(props: {
           cell: (row) => (
             <>
               <Named name={row.Name} link={of.service ? undefined : href(["services", row.Service])} />
+              {row.Machine && <span class="tag">VM</span>}
               {!row.Current && <span class="tag">earlier spec</span>}
+              {row.Machine && <small>{row.Machine}</small>}
             </>
           ),
         },
@@ -55,9 +61,18 @@ export function Tasks(props: {
           style: "buttons short wide",
           cell: (row) =>
             row.State === "running" && (
-              <a href={here({ tab: "terminal", task: row.Name })} aria-label={`Terminal in ${row.Name}`}>
-                Terminal
-              </a>
+              <div class="actions">
+                {(row.Machine ? ["console", "screen"] : ["terminal"]).map((tab) => (
+                  <a key={tab} href={here({ tab, task: row.Name })} aria-label={`${capital(tab)} in ${row.Name}`}>
+                    {capital(tab)}
+                  </a>
+                ))}
+                {isAdmin && row.Machine && (
+                  <Action label="Migrate" subject={row.Name} isOffered={!row.MigrationID}>
+                    <Migrate task={row} />
+                  </Action>
+                )}
+              </div>
             ),
         },
       ]}

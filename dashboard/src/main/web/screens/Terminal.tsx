@@ -1,9 +1,10 @@
-// A command with a terminal in one of a service's tasks.
+// A way into one of a service's tasks: a command with a terminal, or a machine's serial console or screen.
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { replaceQuery, useParam } from "../router";
+import type { Keyboard } from "../terminal/screen";
 import { command, sentence } from "../text/format";
 import { Field } from "../ui/Action";
 import { Empty, Loaded, Notice } from "../ui/Page";
@@ -13,7 +14,13 @@ interface Run {
   words: string[];
 }
 
-export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode {
+const TEXTS = {
+  terminal: { offer: "a shell in it", hint: "The program ends when you leave this tab." },
+  console: { offer: "its serial console", hint: "Press Enter for a prompt. The log has the earlier output." },
+  screen: { offer: "its screen", hint: "A click gives the machine your keyboard." },
+};
+
+export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kind: keyof typeof TEXTS }): VNode {
   const live = useWatch("/skein/v1/views/tasks", { service: service.ID, sort: "name", limit: 200 });
   const running = live.data?.Rows.filter(({ State }) => State === "running") ?? [];
   const named = useParam("task");
@@ -22,21 +29,31 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
   const words = program.trim().split(/\s+/);
   const [run, setRun] = useState<Run>();
   const [failure, setFailure] = useState("");
+  const [keyboard, setKeyboard] = useState<Keyboard>();
   const host = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = host.current;
     if (run === undefined || element === null) return;
     const stop = new AbortController();
+    const attach = async (): Promise<void> => {
+      if (kind !== "screen") {
+        const { runInTerminal } = await import("../terminal/run");
+        return runInTerminal(element, run.task, kind === "console" ? "serial" : run.words, stop.signal);
+      }
+      const { showScreen } = await import("../terminal/screen");
+      await showScreen(element, run.task, stop.signal, setKeyboard);
+      throw new Error("the screen has closed. The machine may have stopped or migrated");
+    };
     setFailure("");
-    import("../terminal/run")
-      .then(({ runInTerminal }) => runInTerminal(element, run.task, run.words, stop.signal))
-      .catch((error: Error) => setFailure(error.message));
+    setKeyboard(undefined);
+    attach().catch((error: Error) => stop.signal.aborted || setFailure(error.message));
     return () => stop.abort();
   }, [run]);
   const open = (event: Event): void => {
     event.preventDefault();
     if (task) setRun({ task: task.Name, words });
   };
+  const name = task?.Name ?? service.Name;
   return (
     <>
       <Loaded live={live} isPart>
@@ -47,12 +64,17 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
                 label="Task"
                 value={task.Name}
                 options={[...new Set(running.map(({ Name }) => Name))]}
-                onChange={(name) => replaceQuery({ task: name })}
+                onChange={(chosen) => replaceQuery({ task: chosen })}
               />
-              <Field label="Program" value={program} onChange={setProgram} />
+              {kind === "terminal" && <Field label="Program" value={program} onChange={setProgram} />}
               <button type="submit" class="primary">
                 {run ? "Open anew" : "Open"}
               </button>
+              {keyboard && !failure && (
+                <button type="button" onClick={() => keyboard.sendCtrlAltDel()}>
+                  Send Ctrl-Alt-Del
+                </button>
+              )}
             </form>
           )
         }
@@ -66,13 +88,14 @@ export function Terminal({ service }: { service: Schema["ServiceRow"] }): VNode 
         ) : (
           <Empty>
             {task
-              ? "Choose a task, and open a shell in it. The audit log records who opens one."
+              ? `Choose a task, and open ${TEXTS[kind].offer}. The audit log records who opens one.`
               : "No task of this service runs."}
           </Empty>
         )}
         <div class="pages">
-          <span>{run && "Shift+Tab leaves the terminal. The program ends when you leave this tab."}</span>
-          <code>{command("exec", "-it", task?.Name ?? service.Name, ...words)}</code>
+          <span>{run && `Shift+Tab leaves the ${kind}. ${TEXTS[kind].hint}`}</span>
+          {kind === "terminal" && <code>{command("exec", "-it", name, ...words)}</code>}
+          {kind === "console" && <code>{command("console", name)}</code>}
         </div>
       </div>
     </>

@@ -4,7 +4,7 @@ import { call } from "../api/calls";
 import { useRights, useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href, useParam } from "../router";
-import { bytes, capital, clock, command, date, sentence } from "../text/format";
+import { bytes, capital, clock, command, date, number, sentence } from "../text/format";
 import { Action, Field, Form, Warnings } from "../ui/Action";
 import { Command, Empty, Loaded, Page, Tabs } from "../ui/Page";
 import { Age, Bar, Status } from "../ui/Status";
@@ -131,7 +131,7 @@ function Jobs(): VNode {
       {({ Jobs = [] }) => (
         <div class="card">
           {Jobs.length === 0 ? (
-            <Empty>No volume was moved, backed up or restored lately.</Empty>
+            <Empty>No volume was moved, backed up or restored lately, and no machine has migrated.</Empty>
           ) : (
             <FirstRows
               rows={Jobs}
@@ -139,8 +139,11 @@ function Jobs(): VNode {
               columns={[
                 {
                   title: "Job",
-                  cell: ({ Job }) => (
-                    <Named name={`${capital(Job?.Type ?? "")} ${Job?.Volumes?.join(", ")}`} below={Job?.ID} />
+                  cell: ({ Job, Task }) => (
+                    <Named
+                      name={`${capital(Job?.Type ?? "")} ${[Task, ...(Job?.Volumes ?? [])].filter(Boolean).join(", ")}`}
+                      below={Job?.ID}
+                    />
                   ),
                 },
                 { title: "Nodes", cell: (row) => [...new Set([row.Source, row.Target])].filter(Boolean).join(" to ") },
@@ -156,14 +159,16 @@ function Jobs(): VNode {
   );
 }
 
-function Phase({ row: { Job, Progress } }: { row: Job }): VNode {
+export function Phase({ row: { Job, Progress } }: { row: Job }): VNode {
   const { Activity = "", BytesDone = 0, BytesTotal = 0 } = Progress ?? {};
   const phase = Job?.Phase;
   return (
     <>
       <Status condition={phase === "done" ? "healthy" : phase === "failed" ? "failing" : "changing"} text={phase} />
       {BytesTotal > 0 && <Bar part={BytesDone / BytesTotal} />}
-      <small>{Job?.Message || Activity}</small>
+      <small>
+        {Job?.Message || (Job?.Pause ? `The guest was paused for ${number(Job.Pause / 1e6)} ms.` : Activity)}
+      </small>
     </>
   );
 }
@@ -182,7 +187,11 @@ function Cancel({ row: { Job } }: { row: Job }): VNode {
         run={() => call("post", "/skein/v1/volume-jobs/{id}/cancel", { id })}
         done="The job is cancelled."
       >
-        <p>The volumes stay as they were, and stopped replicas start again.</p>
+        <p>
+          {Job?.Type === "migration"
+            ? "The machine keeps running on its present node."
+            : "The volumes stay as they were, and stopped replicas start again."}
+        </p>
       </Form>
     </Action>
   );

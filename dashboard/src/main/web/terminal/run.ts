@@ -5,11 +5,11 @@ import { call, stream } from "../api/calls";
 import { frameReader } from "../text/frames";
 import { redirectStyles } from "./styles";
 
-/** Settles when the program has ended. The terminal stays until the signal. */
+/** Settles when the program or the serial console has ended. The terminal stays until the signal. */
 export async function runInTerminal(
   host: HTMLElement,
   task: string,
-  words: string[],
+  program: string[] | "serial",
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return;
@@ -32,12 +32,10 @@ export async function runInTerminal(
   });
 
   const attached = { Tty: true, AttachStdin: true, AttachStdout: true, AttachStderr: true };
-  const config = {
-    ...attached,
-    Cmd: words,
-    Env: ["TERM=xterm-256color"],
-    ConsoleSize: [terminal.rows, terminal.cols],
-  };
+  const config =
+    program === "serial"
+      ? { ...attached, Console: program }
+      : { ...attached, Cmd: program, Env: ["TERM=xterm-256color"], ConsoleSize: [terminal.rows, terminal.cols] };
   const { Id: id } = await call("post", "/skein/v1/services/{id}/exec", { id: task }, config);
   if (signal.aborted) return;
   await new Promise<void>((resolve, reject) => {
@@ -60,6 +58,9 @@ export async function runInTerminal(
     );
   });
   const { ExitCode } = await call("get", "/exec/{id}/json", { id });
-  if (!signal.aborted)
-    terminal.write(`\r\n[The program has ended with the exit code ${ExitCode ?? "unknown"}.]\x1b[?25l`);
+  const end =
+    program === "serial"
+      ? "The console has closed"
+      : `The program has ended with the exit code ${ExitCode ?? "unknown"}`;
+  if (!signal.aborted) terminal.write(`\r\n[${end}.]\x1b[?25l`);
 }

@@ -198,7 +198,8 @@ function Pages({ first, shown, total }: { first: number; shown: number; total: n
 }
 
 /** A name, with a line about it below. */
-export function Named({ name, link, below }: { name: string; link?: string; below?: string }): VNode {
+export function Named(props: { name: string; link?: string; tag?: string; below?: string }): VNode {
+  const { name, link, tag, below } = props;
   return (
     <>
       {link ? (
@@ -208,6 +209,7 @@ export function Named({ name, link, below }: { name: string; link?: string; belo
       ) : (
         <span class="name">{name}</span>
       )}
+      {tag && <span class="tag">{tag}</span>}
       {below && <small>{below}</small>}
     </>
   );

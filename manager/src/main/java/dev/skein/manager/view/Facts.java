@@ -5,10 +5,12 @@ import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.stack.Differences;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Quantity;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Fact;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -94,6 +96,20 @@ final class Facts {
         : Stream.of(element.getKey() + (values.isEmpty() ? "" : ": ") + String.join(", ", values));
   }
 
+  /// Also with the defaults, which a service's settings leave out.
+  static List<Fact> ofMachine(TaskSpec task) {
+    var hardware = Vms.filled(task.getVm(), Map.of());
+    var sheet = new Facts();
+    sheet.add("Size", MachineWords.size(hardware));
+    sheet.add("Firmware", LetterCase.upper(Vms.name(hardware.getFirmware())));
+    sheet.add("Machine type", hardware.getMachineType());
+    sheet.add("CPU model", hardware.getCpuModel());
+    sheet.add("Network card", Vms.name(hardware.getNetworkCard()));
+    sheet.add("Disk bus", Vms.name(hardware.getDiskBus()));
+    sheet.add("Disks", MachineWords.disks(task));
+    return sheet.facts;
+  }
+
   static List<Fact> of(Node node) {
     var description = node.getDescription();
     var resources = description.getResources();
@@ -110,6 +126,7 @@ final class Facts {
     sheet.add("CPUs", Quantity.cpus(resources.getNanoCpus()));
     sheet.add(
         "Memory", String.format(Locale.ROOT, "%.1f GiB", resources.getMemoryBytes() / 0x1p30));
+    sheet.add("Virtual machines", MachineWords.of(description.getVm()));
     sheet.add("Version", description.getEngine().getEngineVersion());
     sheet.add("Certificate expires", node.getCertificateExpiresAt());
     var labels = new TreeMap<>(description.getEngine().getLabelsMap()).entrySet();

@@ -16,6 +16,7 @@ import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.SharedVolumes;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.PortConfig;
@@ -31,6 +32,7 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.ViewQuery;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /// Services, with their rollouts and routes.
@@ -89,6 +91,10 @@ record ServiceViews(Survey survey) {
             .addAllAddresses(addresses(service).limit(ADDRESSES_MAX).toList())
             .setUpdatedAt(service.getUpdatedAt());
     survey.load(List.of(service)).ifPresent(row::setLoad);
+    var task = service.getSpec().getTaskTemplate();
+    if (Vms.isVm(task)) {
+      row.setMachine(MachineWords.size(Vms.filled(task.getVm(), Map.of())));
+    }
     return row.build();
   }
 
@@ -162,6 +168,10 @@ record ServiceViews(Survey survey) {
             .addAllFacts(Facts.of(survey.state, survey.sight.redacted(service)))
             .addAllRoutes(routes(List.of(service)))
             .addAllEvents(timeline.of(survey, "service.id", service.getId()));
+    if (Vms.isVm(spec.getTaskTemplate())) {
+      view.addAllHardware(
+          Facts.ofMachine(survey.sight.redacted(service).getSpec().getTaskTemplate()));
+    }
     if (!Mode.of(spec).isPerNode() && !spec.hasAutoscale()) {
       view.setReplicas(SharedVolumes.tasks(spec));
     }

@@ -2,6 +2,7 @@ package dev.skein.manager.view;
 
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -87,6 +88,17 @@ record TaskViews(Survey survey) {
             .setImage(image(standing, task))
             .setSince(task.getStatus().getTimestamp());
     survey.load(Stream.of(task)).ifPresent(row::setLoad);
+    if (task.getStatus().hasVm()) {
+      row.setMachine(MachineWords.of(task.getStatus().getVm()));
+      for (var job : VolumeJobs.unfinished(survey.state)) {
+        if (job.getTaskId().equals(task.getId())) {
+          row.setMigrationId(job.getId());
+          if (row.getMessage().isEmpty()) {
+            row.setMessage("is migrating to " + survey.nodeName(job.getTargetNodeId()));
+          }
+        }
+      }
+    }
     return row.build();
   }
 

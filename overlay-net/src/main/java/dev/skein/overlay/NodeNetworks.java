@@ -6,11 +6,13 @@ import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.Fabric;
 import dev.skein.overlay.wiring.KernelSupport;
+import dev.skein.overlay.wiring.Migrations;
 import dev.skein.overlay.wiring.NetworkDoctor;
 import dev.skein.overlay.wiring.PeerWatch;
 import dev.skein.overlay.wiring.Sandbox;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -50,6 +52,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final LongSupplier nanoTime;
   private final KernelSupport support;
   private final Fabric fabric;
+  private final Migrations migrations;
   private final PeerWatch watch;
   private final Thread keeper;
   private final Object reconnecting = new Object();
@@ -79,11 +82,19 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.nanoTime = nanoTime;
     support = KernelSupport.of(node, wireGuard);
     fabric = new Fabric(node, support.wireGuard(), () -> served);
+    migrations = new Migrations(node, fabric);
     watch = new PeerWatch(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
       table = fabric.recover();
       served = table;
-      unclaimed.addAll(fabric.sandboxes().keySet());
+      fabric
+          .sandboxes()
+          .forEach(
+              (id, sandbox) -> {
+                if (sandbox.stage() != Stage.STAGE_LEFT) {
+                  unclaimed.add(id);
+                }
+              });
     }
     renewKey();
     keeper = Thread.ofPlatform().name("networks").daemon().unstarted(this::keep);
@@ -141,6 +152,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   @Override
   public Attachment attach(AttachRequest request) throws NetworkRejection {
     if (request.mode() == Mode.HOST) {
+      if (request.guest() != null) {
+        throw new NetworkRejection("a virtual machine can't join the network \"host\"");
+      }
       return hostPorts.attach(request);
     }
     require(support.namespaces(), "give a task another network than \"host\"");
@@ -161,6 +175,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
             .addAllNameServers(request.dnsServers())
             .addAllLinkLocalAddresses(request.linkLocal())
             .addAllPorts(hostPorts.forward(request.id(), request.ports()));
+    if (request.guest() != null) {
+      record.setGuest(request.guest());
+    }
     try {
       return build(request.id(), record.build(), request.networks(), request.bridges());
     } catch (NetworkRejection e) {
@@ -273,6 +290,30 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   @Override
+  public byte[] exportFlows(String taskId) throws IOException {
+    return migrations.exportFlows(taskId);
+  }
+
+  @Override
+  public void importFlows(String taskId, byte[] flows) throws IOException {
+    migrations.importFlows(taskId, flows);
+  }
+
+  @Override
+  public void activate(String taskId) throws IOException {
+    migrations.activate(taskId);
+  }
+
+  @Override
+  public void handOver(String taskId, String migrationId, String target) throws IOException {
+    try {
+      migrations.handOver(taskId, migrationId, target);
+    } finally {
+      detach(taskId);
+    }
+  }
+
+  @Override
   public synchronized void update(NetworkUpdate part, Runnable applied) {
     incoming = incoming.with(part);
     if (!part.getMore()) {
@@ -320,6 +361,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       watch.start();
     }
     if (repair) {
+      migrations.tidy();
       fabric.repair();
     } else {
       fabric.follow();
@@ -347,6 +389,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    migrations.close();
     fabric.finish();
     fabric.stopServing();
   }

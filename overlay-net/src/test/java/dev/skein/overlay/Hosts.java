@@ -138,7 +138,10 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
     var delta = NetworkDelta.newBuilder().setNetworkId(name);
     networks.put(name, delta);
     var network = delta.getNetworkBuilder().setId(name).setVni(4096 + networks.size());
-    List.of(subnets).forEach(subnet -> network.addSubnetsBuilder().setSubnet(subnet));
+    for (var subnet : subnets) {
+      var gateway = Networks.bare(subnet).replaceFirst("0?$", "1");
+      network.addSubnetsBuilder().setSubnet(subnet).setGateway(gateway);
+    }
     return network.getSpecBuilder().setName(name);
   }
 

@@ -49,6 +49,16 @@ public record Namespace(Path file) {
         });
   }
 
+  /// Makes a further file hold this namespace.
+  public Namespace alias(Path other) throws IOException {
+    Files.write(other, new byte[0]);
+    return call(
+        () -> {
+          SystemCalls.pin(other);
+          return new Namespace(other);
+        });
+  }
+
   /// Whether the file holds a namespace.
   public boolean exists() throws IOException {
     try {

@@ -137,6 +137,11 @@ public final class Fabric {
     locked(() -> save(sandbox, wanted));
     // The rules come before the links that they guard.
     applyHostRules(false);
+    if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
+      sandbox.guard(false);
+      GuestLinks.plug(sandbox);
+      plugRelays(sandbox);
+    }
     locked(() -> plug(sandbox, known.isPresent()));
     sandbox.serve(tableOf(sandbox), false);
     return sandbox;
@@ -178,8 +183,50 @@ public final class Fabric {
           uplinks.freeNumber(
               sandbox.id(), records().stream().map(SandboxRecord::getUplink).toList()));
     }
+    if (wanted.hasGuest()) {
+      record.setGuest(GuestLinks.complete(node, wanted));
+    }
     sandbox.save(record.build());
     store(table.get());
+  }
+
+  /// Gives a task's namespace another id, and a record without links. Thread-safe.
+  void rename(Sandbox task, String id, SandboxRecord record) throws IOException {
+    locked(
+        () -> {
+          requireAttached(task);
+          var renamed = new Sandbox(node, id);
+          renamed.save(record);
+          task.namespace().alias(renamed.namespace().file());
+          sandboxes.put(id, renamed);
+          sandboxes.remove(task.id());
+          task.stopServing();
+          task.deleteFiles();
+          problems.forget(part(task) + ",");
+          bridges.prune(sandboxes.values(), table.get());
+        });
+  }
+
+  /// Thread-safe for different tasks.
+  void plugRelays(Sandbox sandbox) throws IOException {
+    applyHostRules(false);
+    sandbox.guard(false);
+    for (var relay : Relay.of(sandbox.record().getGuest())) {
+      relay.plug(node, sandbox, table.get().port());
+    }
+  }
+
+  /// Removes a guest's relay to its previous node.
+  void unplugPrevious(Sandbox sandbox) throws IOException {
+    locked(
+        () -> {
+          requireAttached(sandbox);
+          var links = sandbox.namespace().links().stream().filter(Relay.PREVIOUS::equals);
+          Sandbox.deleteLinks(sandbox.namespace(), links.toList());
+          var record = sandbox.record().toBuilder();
+          record.getGuestBuilder().clearPrevious();
+          sandbox.save(record.build());
+        });
   }
 
   private void plug(Sandbox sandbox, boolean hadLinks) throws IOException {

@@ -81,8 +81,20 @@ final class HostRules {
             .map(link -> Underlay.vni(link.getNetwork(), node.dataAddress()))
             .sorted()
             .toList();
+    var vxlan = "udp dport " + table.port();
+    var rules = new ArrayList<>(List.of(INTERNAL_STAYS_IN));
+    for (var sandbox : sandboxes) {
+      for (var relay : Relay.of(sandbox.getGuest())) {
+        var match = "%s @th,96,24 %d".formatted(vxlan, relay.vni());
+        var peer = relay.peer();
+        rules.add(
+            "%s %s saddr %s accept"
+                .formatted(match, CommandWords.family(peer), peer.getHostAddress()));
+        rules.add(match + " drop");
+      }
+    }
     if (vnis.isEmpty()) {
-      return List.of(INTERNAL_STAYS_IN);
+      return rules;
     }
     var family = CommandWords.family(node.dataAddress());
     var members =
@@ -92,11 +104,9 @@ final class HostRules {
                     .flatMap(peer -> NumericAddress.parse(peer.getAddr()).stream()))
             .filter(address -> CommandWords.family(address).equals(family))
             .map(InetAddress::getHostAddress);
-    var vxlan = "udp dport " + table.port();
-    return List.of(
-        INTERNAL_STAYS_IN,
-        "%s %s saddr %s accept".formatted(vxlan, family, CommandWords.set(members)),
-        "%s @th,96,24 %s drop".formatted(vxlan, CommandWords.set(vnis.stream())));
+    rules.add("%s %s saddr %s accept".formatted(vxlan, family, CommandWords.set(members)));
+    rules.add("%s @th,96,24 %s drop".formatted(vxlan, CommandWords.set(vnis.stream())));
+    return rules;
   }
 
   private static List<String> forward(NetworkTable table) {

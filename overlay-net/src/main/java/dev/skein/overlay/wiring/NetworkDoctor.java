@@ -58,7 +58,7 @@ public final class NetworkDoctor {
         .forEach((part, why) -> diagnosis.addFindings(finding(part, Optional.of(why), "")));
     var probes = new TreeMap<String, Supplier<Finding>>();
     for (var sandbox : fabric.sandboxes().values()) {
-      for (var overlay : sandbox.networks(table)) {
+      for (var overlay : sandbox.connected(table)) {
         for (var endpoint : overlay.endpoints()) {
           if (endpoint.getReady() && !endpoint.getNodeId().equals(node.nodeId())) {
             var check = overlay.network().getSpec().getName() + " to " + describe(endpoint);

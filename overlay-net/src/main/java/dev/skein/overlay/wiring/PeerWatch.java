@@ -104,7 +104,7 @@ public final class PeerWatch implements AutoCloseable {
     var seen = new HashSet<String>();
     var proven = answers.values().stream().map(each -> each.path.from).collect(Collectors.toSet());
     for (var sandbox : fabric.sandboxes().values()) {
-      for (var overlay : sandbox.networks(now)) {
+      for (var overlay : sandbox.connected(now)) {
         if (seen.add(overlay.network().getId()) || proven.contains(sandbox.namespace())) {
           for (var to : overlay.endpoints()) {
             if (to.getReady() && !to.getNodeId().equals(self)) {
@@ -168,7 +168,8 @@ public final class PeerWatch implements AutoCloseable {
     open.clear();
   }
 
-  private static boolean isAnswered(SocketChannel channel) {
+  /// Closes a probe, and tells whether it was accepted or refused.
+  static boolean isAnswered(SocketChannel channel) {
     try (channel) {
       return channel.isConnectionPending() && channel.finishConnect();
     } catch (IOException e) {

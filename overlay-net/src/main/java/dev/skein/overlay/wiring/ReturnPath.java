@@ -25,7 +25,7 @@ import java.util.Map;
 final class ReturnPath {
 
   /// Marks those answers in the task's namespace, and numbers their routing table.
-  private static final int MARK = 0x5300_2000;
+  static final int MARK = 0x5300_2000;
 
   /// After the translations that the task makes itself, at -100.
   private static final int NAT_PRIORITY = -90;
@@ -37,7 +37,7 @@ final class ReturnPath {
 
   /// Adds the route that marked answers take. Does nothing without the uplink.
   static void route(Sandbox sandbox) throws IOException {
-    if (subnets(sandbox.record()).isEmpty()) {
+    if (subnets(sandbox.record()).isEmpty() && !sandbox.record().hasGuest()) {
       return;
     }
     var link = Uplinks.innerName(sandbox.record());
@@ -50,9 +50,9 @@ final class ReturnPath {
     }
   }
 
-  /// The chains in the task's namespace; none if the task needs none.
+  /// The chains in the task's namespace; none if the task needs none, or has [GuestRules].
   static Map<String, Chain<?>> inTask(SandboxRecord task) {
-    return subnets(task).isEmpty()
+    return subnets(task).isEmpty() || task.hasGuest()
         ? Map.of()
         : Map.of(
             "requests",

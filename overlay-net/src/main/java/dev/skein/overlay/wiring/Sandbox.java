@@ -4,10 +4,12 @@ import com.google.protobuf.Message;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NftChains;
+import dev.skein.overlay.dhcp.DhcpServer;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.Upstream;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
+import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,8 +38,10 @@ public final class Sandbox {
   private final Namespace namespace;
   private final Path file;
   private final NftChains rules;
+  private final Rules guestRules;
   private volatile SandboxRecord record = SandboxRecord.getDefaultInstance();
   private @Nullable NameServer names;
+  private @Nullable DhcpServer leases;
   private @Nullable List<Overlay> balanced;
   private @Nullable SandboxRecord served;
 
@@ -52,6 +56,7 @@ public final class Sandbox {
     namespace = new Namespace(node.directory().resolve(id + SUFFIX));
     file = node.directory().resolve(id + ".record");
     rules = new NftChains(namespace, "skein");
+    guestRules = new Rules(namespace, "skein_guest");
   }
 
   String id() {
@@ -66,6 +71,11 @@ public final class Sandbox {
   /// What the namespace must hold.
   public SandboxRecord record() {
     return record;
+  }
+
+  /// Active for all but the virtual machines that migrate.
+  public Stage stage() {
+    return record.getGuest().getStage();
   }
 
   /// The address at which its node reaches the task, if there is a link between them.
@@ -109,7 +119,8 @@ public final class Sandbox {
 
   /// Replaces a file in one step.
   static void store(Path file, Message content) throws IOException {
-    var next = Files.write(file.resolveSibling("next"), content.toByteArray());
+    var next =
+        Files.write(file.resolveSibling(file.getFileName() + ".next"), content.toByteArray());
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
@@ -132,6 +143,7 @@ public final class Sandbox {
     if (check) {
       rules.repair();
     }
+    guard(check);
     balanced = networks;
     served = now;
     serveNames(table);
@@ -141,14 +153,37 @@ public final class Sandbox {
     }
   }
 
-  /// The part of [#serve] that ends with the daemon. Thread-safe.
-  synchronized void serveNames(Supplier<NetworkTable> table) throws IOException {
-    if (names == null && !stopped) {
-      names = new NameServer(namespace, () -> networks(table.get()), this::upstream);
+  /// Applies the rules of a virtual machine that has cards. Thread-safe.
+  synchronized void guard(boolean check) throws IOException {
+    if (stopped || record.getGuest().getCardsCount() == 0) {
+      return;
+    }
+    if (check) {
+      guestRules.repair(GuestRules.of(record));
+    } else {
+      guestRules.apply(GuestRules.of(record));
     }
   }
 
-  List<Overlay> networks(NetworkTable table) {
+  /// The part of [#serve] that ends with the daemon. Thread-safe.
+  synchronized void serveNames(Supplier<NetworkTable> table) throws IOException {
+    if (stopped || stage() == Stage.STAGE_LEFT) {
+      return;
+    }
+    if (names == null) {
+      names = new NameServer(namespace, () -> networks(table.get()), this::upstream);
+    }
+    if (leases == null && record.getGuest().getCardsCount() > 0) {
+      leases = new DhcpServer(namespace, record.getGuest());
+    }
+  }
+
+  /// The networks into which the namespace can send.
+  List<Overlay> connected(NetworkTable table) {
+    return stage() == Stage.STAGE_ACTIVE ? networks(table) : List.of();
+  }
+
+  private List<Overlay> networks(NetworkTable table) {
     return record.getLinksList().stream()
         .map(link -> table.networks().get(link.getNetwork().getId()))
         .filter(Objects::nonNull)
@@ -170,8 +205,10 @@ public final class Sandbox {
   synchronized void stopServing() throws IOException {
     stopped = true;
     try (rules;
-        var _ = names) {
+        var _ = names;
+        var _ = leases) {
       names = null;
+      leases = null;
     }
   }
 
@@ -183,6 +220,10 @@ public final class Sandbox {
           namespace,
           namespace.links().stream().filter(name -> name.matches("(eth|gw)\\d+")).toList());
     }
+    deleteFiles();
+  }
+
+  void deleteFiles() throws IOException {
     Files.deleteIfExists(file);
     namespace.delete();
   }

@@ -6,6 +6,7 @@ import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
+import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
@@ -88,9 +89,7 @@ final class Segment {
   /// in the switch, whose only route is WireGuard: it can neither send nor receive plaintext.
   private void addTunnel(int port) throws IOException {
     var encrypted = Networks.isEncrypted(network.getSpec());
-    var any = CommandWords.family(node.dataAddress()).equals("ip") ? "0.0.0.0" : "::";
-    var plain = node.ownsDataAddress() ? node.dataAddress().getHostAddress() : any;
-    var local = encrypted ? WireGuard.inside(node.dataAddress()) : plain;
+    var local = encrypted ? WireGuard.inside(node.dataAddress()) : node.tunnelAddress();
     var command =
         "link add %s mtu %d netns %s type vxlan id %d dstport %d local %s nolearning proxy"
             .formatted(tunnel(), mtu(), namespace.file(), vni, port, local);
@@ -105,10 +104,13 @@ final class Segment {
     }
   }
 
-  /// Makes or completes a task's link. The switch's end comes up last, so it stands for both.
+  /// Makes or completes a task's link. The switch's end comes up last, so it stands for both. The
+  /// port of an arriving guest stays out of the bridge.
   void plug(Sandbox sandbox, Link link) throws IOException {
     var port = port(sandbox, link);
-    if (bridge().equals(links.get(port))) {
+    var arriving = sandbox.stage() == Stage.STAGE_ARRIVING;
+    var master = arriving ? "" : bridge();
+    if (master.equals(links.get(port))) {
       return;
     }
     var inner = link.getName();
@@ -136,7 +138,11 @@ final class Segment {
         }
       }
     }
-    raise(port, bridge());
+    if (arriving && links.containsKey(tunnel())) {
+      // A late frame from the guest's source would lead its address away from its port.
+      namespace.bridge(List.of("link set dev %s learning off".formatted(tunnel())));
+    }
+    raise(port, master);
   }
 
   private int mtu() throws IOException {

@@ -1,6 +1,7 @@
 package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.Netlink;
 import dev.skein.model.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Network;
@@ -76,6 +77,18 @@ final class Switch {
       var segment = segment(link.getNetwork());
       segment.follow(table);
       segment.plug(sandbox, link);
+    }
+  }
+
+  /// Adds the ports of a guest that has arrived to their bridges. Thread-safe.
+  static void activate(Underlay node, Sandbox sandbox) throws IOException {
+    if (sandbox.record().getLinksCount() > 0) {
+      try (var netlink = new Netlink(namespace(node))) {
+        for (var link : sandbox.record().getLinksList()) {
+          var segment = new Segment(node, namespace(node), link.getNetwork(), Map.of());
+          netlink.setMaster(Segment.port(sandbox, link), segment.bridge());
+        }
+      }
     }
   }
 

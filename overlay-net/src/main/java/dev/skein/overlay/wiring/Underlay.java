@@ -63,10 +63,14 @@ public record Underlay(
     return CommandWords.digest(String.valueOf(directory.getFileName()));
   }
 
-  /// Whether a link has the data address; behind NAT none has.
-  boolean ownsDataAddress() throws IOException {
-    return dataAddress.isLoopbackAddress()
-        || host.call(() -> NetworkInterface.getByInetAddress(dataAddress) != null);
+  /// The source of VXLAN packets: the data address, or any if no link has it, as behind NAT.
+  String tunnelAddress() throws IOException {
+    var owned =
+        dataAddress.isLoopbackAddress()
+            || host.call(() -> NetworkInterface.getByInetAddress(dataAddress) != null);
+    return owned
+        ? dataAddress.getHostAddress()
+        : dataAddress instanceof Inet4Address ? "0.0.0.0" : "::";
   }
 
   /// The MTU of the link with the data address; see [Namespace#mtu].

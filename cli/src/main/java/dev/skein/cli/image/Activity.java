@@ -3,6 +3,9 @@ package dev.skein.cli.image;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.UserText;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
 
 /// Shows what builds and uploads are doing: on a terminal in one line that changes, elsewhere line
 /// by line. Thread-safe.
@@ -48,15 +51,33 @@ final class Activity {
     drawnAt = context.nanoTime();
   }
 
-  synchronized void progress(String name, long done, long total) {
+  synchronized void progress(String stage, long done, long total) {
     if (context.nanoTime() - drawnAt < (context.terminal() ? REDRAW_NANOS : LINE_NANOS)) {
       return;
     }
     var filled = (int) (BAR_WIDTH * Math.min(done, total) / Math.max(1, total));
     var bar = " [" + "=".repeat(filled) + " ".repeat(BAR_WIDTH - filled) + "]";
     show(
-        "%s: pushing%s %s of %s"
-            .formatted(name, context.terminal() ? bar : "", Human.bytes(done), Human.bytes(total)));
+        "%s%s %s of %s"
+            .formatted(
+                stage, context.terminal() ? bar : "", Human.bytes(done), Human.bytes(total)));
+  }
+
+  /// Shows the progress of reading a stream.
+  ///
+  /// @param total 0 if it is unknown
+  InputStream counting(String stage, long total, InputStream stream) {
+    return new FilterInputStream(stream) {
+      private long done;
+
+      @Override
+      public int read(byte[] bytes, int offset, int length) throws IOException {
+        var count = in.read(bytes, offset, length);
+        done += Math.max(0, count);
+        progress(stage, done, Math.max(done, total));
+        return count;
+      }
+    };
   }
 
   synchronized void clear() {

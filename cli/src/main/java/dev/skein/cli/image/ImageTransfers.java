@@ -116,12 +116,17 @@ public final class ImageTransfers {
     }
   }
 
-  /// Makes an image of a root file system, and returns its digest.
+  /// Makes an image of a root file system or a virtual machine, and prints its digest.
   ///
   /// @param file null for standard input
   /// @param platform null for the daemon's
-  public String importFiles(
-      @Nullable Path file, ImageName name, @Nullable String platform, List<String> changes)
+  /// @param format `raw`, `rootfs`, or null to go by the file's content
+  public void importFiles(
+      @Nullable Path file,
+      ImageName name,
+      @Nullable String platform,
+      List<String> changes,
+      @Nullable String format)
       throws IOException {
     var chosen = platform != null ? platform : daemonsPlatform();
     var settings = UsageException.unless(() -> new ImageImport(chosen, changes));
@@ -130,11 +135,14 @@ public final class ImageTransfers {
       throw new FailureException(
           "%1$s is a directory: pack it, as with \"tar -C %1$s -c . |\"".formatted(file));
     }
-    try (var files = spool(file)) {
-      var _ = NativeCrypto.useFor(files.size());
-      var image = settings.of(files).withTags(List.of(name.familiar()));
-      send(image, isManager);
-      return image.top().digest();
+    try (var workspace = new Workspace()) {
+      var scratch = new Scratch(workspace, cache.scratch(), context.environment(), activity);
+      var result = new Importer(scratch, activity, settings, name).read(file, format);
+      send(result.image().withTags(List.of(name.familiar())), isManager);
+      context.println(result.image().top().digest());
+      result.advice().forEach(activity::say);
+    } finally {
+      activity.clear();
     }
   }
 

@@ -92,7 +92,7 @@ final class ShipmentFiles {
     var config = new JsonObject();
     config.add("config", new JsonObject());
     var layer = Blob.hashed(Blob.LAYER, packed.content());
-    return PackedImage.of(List.of(PackedImage.Manifest.ofLayer(config, layer)));
+    return PackedImage.of(List.of(PackedImage.Manifest.ofLayers(config, List.of(layer))));
   }
 
   private void write(OutputStream out) throws IOException {

@@ -173,7 +173,7 @@ final class Uploads {
         public void write(byte[] bytes, int offset, int length) throws IOException {
           out.write(bytes, offset, length);
           done += length;
-          activity.progress(name, done, total);
+          activity.progress(name + ": pushing", done, total);
         }
       };
     }

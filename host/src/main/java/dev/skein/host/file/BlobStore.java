@@ -35,6 +35,9 @@ public final class BlobStore {
   /// What writes leave free on the disk, for Raft's log and the tasks.
   public static final long RESERVE_BYTES = 512L << 20;
 
+  /// The size of a blob that a client uploads, which may be the disk of a virtual machine.
+  public static final long UPLOAD_BYTES_MAX = 1L << 40;
+
   private static final String ALGORITHM = "sha256:";
   private static final Pattern DIGEST = Pattern.compile(ALGORITHM + "[0-9a-f]{64}");
   private static final String PARTIAL = ".partial";

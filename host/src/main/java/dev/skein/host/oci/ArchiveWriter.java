@@ -4,14 +4,21 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.model.ImageName;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.SequenceInputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.apache.commons.compress.archivers.zip.ZipEncodingHelper;
 
 /// Writes tar files whose bytes follow from their entries alone: all belong to root and have one
 /// time.
@@ -63,6 +70,35 @@ public final class ArchiveWriter {
     entry.setMode(mode);
     entry.setModTime(TIME);
     return entry;
+  }
+
+  /// An archive of a directory with one file, which is read where it is.
+  ///
+  /// @param path `DIRECTORY/NAME`, in fewer than 100 characters of ASCII
+  /// @param owner the number of their user and group
+  public static Blob.Content around(Path file, String path, int owner) throws IOException {
+    var size = Files.size(file);
+    var head = new ByteArrayOutputStream();
+    head.write(header(path.substring(0, path.indexOf('/') + 1), TarConstants.LF_DIR, owner, 0));
+    head.write(header(path, TarConstants.LF_NORMAL, owner, size));
+    var tail = new byte[TarEntries.padding(size) + 2 * TarEntries.BLOCK];
+    return () ->
+        new SequenceInputStream(
+            Collections.enumeration(
+                List.of(
+                    new ByteArrayInputStream(head.toByteArray()),
+                    Files.newInputStream(file),
+                    new ByteArrayInputStream(tail))));
+  }
+
+  /// A size of 8 GiB or more is written in binary, as GNU tar does.
+  static byte[] header(String name, byte type, int owner, long size) throws IOException {
+    var entry = entry(name, type, type == TarConstants.LF_DIR ? 0755 : 0444);
+    entry.setIds(owner, owner);
+    entry.setSize(size);
+    var block = new byte[TarEntries.BLOCK];
+    entry.writeEntryHeader(block, ZipEncodingHelper.getZipEncoding("UTF-8"), true);
+    return block;
   }
 
   /// Writes an OCI layout, with the `manifest.json` that Docker before version 25 reads.

@@ -45,9 +45,23 @@ public final class ImageImport {
 
   /// The image, which can be read until `files` is closed.
   public PackedImage of(Spool files) throws IOException {
-    var _ = TarIndex.header(files, 0);
-    var layer = Blob.hashed(Blob.LAYER, files.content());
-    return PackedImage.of(List.of(PackedImage.Manifest.ofLayer(document, layer)));
+    var _ = TarEntries.header(files, 0);
+    return of(List.of(Blob.hashed(Blob.LAYER, files.content())), Map.of());
+  }
+
+  /// The image of uncompressed layers, with further labels.
+  public PackedImage of(List<Blob> layers, Map<String, String> labels) throws IOException {
+    labels.forEach((name, value) -> object("Labels").addProperty(name, value));
+    return PackedImage.of(List.of(PackedImage.Manifest.ofLayers(document, layers)));
+  }
+
+  /// The labels that the changes have set.
+  public Map<String, String> labels() {
+    var labels = new LinkedHashMap<String, String>();
+    if (config.get("Labels") instanceof JsonObject given) {
+      given.asMap().forEach((name, value) -> labels.put(name, value.getAsString()));
+    }
+    return labels;
   }
 
   private void apply(String change) {

@@ -34,18 +34,18 @@ public record PackedImage(List<Blob> blobs, List<Manifest> manifests, List<Strin
       return new Manifest(Blob.of(Blob.MANIFEST, json), config, layers);
     }
 
-    /// A new manifest for one uncompressed layer.
+    /// A new manifest for uncompressed layers.
     ///
     /// @param config all but its `rootfs`
-    public static Manifest ofLayer(JsonObject config, Blob layer) {
+    public static Manifest ofLayers(JsonObject config, List<Blob> layers) {
       var digests = new JsonArray();
-      digests.add(layer.digest());
+      layers.forEach(layer -> digests.add(layer.digest()));
       var files = new JsonObject();
       files.addProperty("type", "layers");
       files.add("diff_ids", digests);
       var whole = config.deepCopy();
       whole.add("rootfs", files);
-      return of(Blob.of(Blob.CONFIG, whole), List.of(layer));
+      return of(Blob.of(Blob.CONFIG, whole), layers);
     }
 
     /// The digests of its layers when they are not compressed.

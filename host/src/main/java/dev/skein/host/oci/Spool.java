@@ -44,15 +44,25 @@ public final class Spool implements Closeable {
   /// Uses an uncompressed file where it is, and copies any other file or a pipe to `scratch`.
   public static Spool of(Path file, Path scratch) throws IOException {
     if (Files.isRegularFile(file) && compression(() -> Files.newInputStream(file)).isEmpty()) {
-      return new Spool(FileChannel.open(file, READ));
+      return inPlace(file);
     }
     try (var in = Files.newInputStream(file)) {
       return of(in, scratch);
     }
   }
 
+  /// A file's bytes as they are.
+  public static Spool inPlace(Path file) throws IOException {
+    return new Spool(FileChannel.open(file, READ));
+  }
+
   /// Copies a stream, which may be compressed with gzip or bzip2, to the directory `scratch`.
   public static Spool of(InputStream stream, Path scratch) throws IOException {
+    return written(out -> decompress(stream, out), scratch);
+  }
+
+  /// Copies a stream, which may be compressed with gzip or bzip2.
+  public static void decompress(InputStream stream, OutputStream out) throws IOException {
     var in = new BufferedInputStream(stream, CHUNK_BYTES);
     in.mark(8);
     var compression = compression(in.readNBytes(8));
@@ -68,7 +78,7 @@ public final class Spool implements Closeable {
                       .formatted(compression));
         };
     try {
-      return written(out -> Blob.copy(plain, out), scratch);
+      Blob.copy(plain, out);
     } catch (EOFException | ZipException _) {
       throw new BadArchive("its " + compression + " data is damaged or cut off");
     }
@@ -94,7 +104,8 @@ public final class Spool implements Closeable {
     }
   }
 
-  private static String compression(byte[] start) {
+  /// The same for its first eight bytes.
+  public static String compression(byte[] start) {
     var hex = HexFormat.of().formatHex(start);
     if (hex.startsWith("1f8b08")) {
       return "gzip";
@@ -117,7 +128,7 @@ public final class Spool implements Closeable {
     return part(0, size());
   }
 
-  Blob.Content part(long offset, long size) {
+  public Blob.Content part(long offset, long size) {
     return () -> new Input(offset, offset + size);
   }
 

@@ -51,7 +51,9 @@ public final class ImageCommands {
                 "push", "Copy an image from your builder to the cluster", TransferCommands::push),
             new Entry("load", "Load images from an archive", TransferCommands::load),
             new Entry(
-                "import", "Make an image of a root file system", TransferCommands::importFiles),
+                "import",
+                "Make an image of a root file system or a virtual machine",
+                TransferCommands::importFiles),
             new Entry("tag", "Give an image another name", TransferCommands::tag),
             new Entry("save", "Write images to an archive", TransferCommands::save),
             new Entry("inspect", "Show everything about images", ImageCommands::inspect),

@@ -54,23 +54,30 @@ final class TransferCommands {
   static Leaf importFiles() {
     return Leaf.of(
             "[OPTIONS] FILE|- NAME[:TAG]",
-            "Make an image of a root file system in a tar file. On a manager it becomes the"
-                + " cluster's.")
+            "Make an image of a root file system in a tar file, of an OVA or OVF, or of a disk"
+                + " (qcow2, vmdk, vdi, vhd, vhdx or raw). On a manager it becomes the cluster's.")
         .flags(
             Flag.list(
                 "change", 'c', "instruction", "Apply a Dockerfile's CMD, ENV, USER and the like"),
+            Flag.choice(
+                "format",
+                "Take the file as this, whatever its content looks like",
+                "raw",
+                "rootfs"),
             Flag.string("platform", "string", "The image's platform").byDefault("the daemon's"),
             QUIET)
-        .examples("tar -C rootfs -c . | skein image import -c 'CMD [\"/app\"]' - app:1")
+        .examples(
+            "tar -C rootfs -c . | skein image import -c 'CMD [\"/app\"]' - app:1",
+            "skein image import legacy.ova legacy:1")
         .calls(
             (context, arguments, client) -> {
-              context.println(
-                  transfers(context, arguments, client)
-                      .importFiles(
-                          input(arguments.argument(0)),
-                          tagged(arguments.argument(1)),
-                          arguments.text("platform"),
-                          arguments.texts("change")));
+              transfers(context, arguments, client)
+                  .importFiles(
+                      input(arguments.argument(0)),
+                      tagged(arguments.argument(1)),
+                      arguments.text("platform"),
+                      arguments.texts("change"),
+                      arguments.text("format"));
               return ExitCode.SUCCESS;
             });
   }

@@ -51,7 +51,6 @@ import org.jspecify.annotations.Nullable;
 /// The cluster's images on a manager: takes their blobs into this node's store, and has the leader
 /// record them. Blocks the request's virtual thread. Thread-safe.
 public final class ClusterImages {
-  private static final long BLOB_BYTES_MAX = 32L << 30;
 
   /// How long a commit waits for the second copy.
   private static final Duration COPY_PATIENCE = Duration.ofSeconds(60);
@@ -211,7 +210,7 @@ public final class ClusterImages {
   }
 
   private static final class Limited extends FilterInputStream {
-    private long left = BLOB_BYTES_MAX;
+    private long left = BlobStore.UPLOAD_BYTES_MAX;
 
     Limited(InputStream content) {
       super(content);
@@ -222,7 +221,8 @@ public final class ClusterImages {
       var count = in.read(bytes, offset, length);
       left -= Math.max(0, count);
       if (left < 0) {
-        throw new ApiException(413, "a blob can have %d GiB".formatted(BLOB_BYTES_MAX >> 30));
+        throw new ApiException(
+            413, "a blob can have %d GiB".formatted(BlobStore.UPLOAD_BYTES_MAX >> 30));
       }
       return count;
     }

@@ -129,12 +129,13 @@ public final class Ovf {
         system.all("BootOrderSection").stream().map(each -> each.attribute("instanceId")).toList();
     var ordered = new ArrayList<>(drives);
     ordered.sort(
-        Comparator.comparing((XmlElement drive) -> controllers.indexOf(drive.text("Parent")))
-            .thenComparing(drive -> number("a disk's address", drive.text("AddressOnParent"))));
+        Comparator.comparingInt((XmlElement drive) -> controllers.indexOf(drive.text("Parent")))
+            .thenComparingLong(drive -> number("a disk's address", drive.text("AddressOnParent"))));
     var bootOrder =
         Comparator.comparing(
                 (XmlElement drive) -> diskOf(drive, described).attribute("fileRef").isEmpty())
-            .thenComparing(drive -> Integer.toUnsignedLong(named.indexOf(drive.text("InstanceID"))))
+            .thenComparingLong(
+                drive -> Integer.toUnsignedLong(named.indexOf(drive.text("InstanceID"))))
             .thenComparing(drive -> !diskOf(drive, described).is("isBootable"));
     var boot = ordered.stream().min(bootOrder).orElse(null);
     var all = new LinkedHashSet<XmlElement>();

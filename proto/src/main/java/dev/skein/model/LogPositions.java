@@ -41,6 +41,11 @@ public final class LogPositions {
     }
   }
 
+  /// Forgets a task whose log begins anew.
+  public synchronized void forget(String taskId) {
+    offsets.remove(taskId);
+  }
+
   /// False if lines would be repeated: a node of an earlier release has sent some, or too many
   /// tasks.
   public synchronized boolean isComplete() {

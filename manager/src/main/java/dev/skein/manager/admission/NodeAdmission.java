@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.ClaimHolders;
+import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.volume.DrainPlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -57,13 +58,16 @@ final class NodeAdmission {
         .with(drainWarnings(state, updated, now));
   }
 
-  /// Names the volumes that a drain will leave behind.
+  /// Names the machines that a drain will stop, and the volumes that it will leave behind.
   private static List<String> drainWarnings(ClusterState state, Node node, Instant now) {
-    if (!node.getSpec().getMoveVolumes()) {
-      return List.of();
-    }
     var warnings = new ArrayList<String>();
-    for (var group : DrainPlanner.groups(state, node)) {
+    if (node.hasDrainStartedAt() && !Lineage.isDown(node)) {
+      warnings.addAll(DrainPlanner.warnings(state, node, WARNINGS_MAX));
+    }
+    if (!node.getSpec().getMoveVolumes()) {
+      return warnings;
+    }
+    for (var group : DrainPlanner.groups(state, node, now)) {
       var obstacle =
           warnings.size() < WARNINGS_MAX ? DrainPlanner.obstacle(state, node, group, now) : null;
       if (obstacle != null) {

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.rearrange.SpreadPlan;
 import dev.skein.manager.query.Lookup;
@@ -157,6 +158,7 @@ public final class RearrangeAdmission {
         : RearrangeResponse.newBuilder()
             .setId(id)
             .addAllMoves(rearrangement.getMovesList())
+            .addAllWarnings(Movable.warnings(state, rearrangement.getMovesList()))
             .addAllEmptiedNodeIds(rearrangement.getEmptiedNodeIdsList())
             .build();
   }

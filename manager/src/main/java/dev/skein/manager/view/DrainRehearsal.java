@@ -8,12 +8,14 @@ import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
 import dev.skein.manager.plan.allocate.AllocatePlanner;
 import dev.skein.manager.plan.loop.ControlCore;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.restart.EvictPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -63,7 +65,11 @@ record DrainRehearsal(Survey survey, Node node, boolean moveVolumes) {
     var after = tasks.isEmpty() ? survey.state : drained();
     var waits = new WaitReasons(after);
     var steps = new ArrayList<DrainPreview.Step>();
-    var moves = moveVolumes ? volumeMoves() : Map.<String, DrainPreview.Step.Builder>of();
+    var targets = new VolumeTargets(survey.state);
+    var moves = migrations(targets);
+    if (moveVolumes) {
+      volumeMoves(targets).forEach(moves::putIfAbsent);
+    }
     var held = new TreeSet<String>(Words::compare);
     var budgets = new HashMap<String, Long>();
     for (var task : tasks) {
@@ -90,6 +96,8 @@ record DrainRehearsal(Survey survey, Node node, boolean moveVolumes) {
             .thenComparing(DrainPreview.Step::getTask, Words::compare));
     var preview = DrainPreview.newBuilder().setTotal(steps.size());
     steps.stream().limit(STEPS_MAX).forEach(preview::addSteps);
+    DrainPlanner.warnings(survey.state, node, NAMES_MAX)
+        .forEach(each -> preview.addWarnings(each + "."));
     if (survey.state.nodes().values().stream().noneMatch(this::isAlternative)) {
       preview.addWarnings("No other node takes tasks.");
     }
@@ -104,11 +112,41 @@ record DrainRehearsal(Survey survey, Node node, boolean moveVolumes) {
     return preview.build();
   }
 
-  /// The outcomes for replicas with volumes, by the ids of their tasks.
-  private Map<String, DrainPreview.Step.Builder> volumeMoves() {
+  /// The outcomes for the machines that can migrate, by the ids of their tasks.
+  private Map<String, DrainPreview.Step.Builder> migrations(VolumeTargets targets) {
     var moves = new HashMap<String, DrainPreview.Step.Builder>();
-    var targets = new VolumeTargets(survey.state);
-    for (var group : DrainPlanner.groups(survey.state, node)) {
+    for (var task : DrainPlanner.machines(survey.state, node)) {
+      if (MigrationRules.canMigrate(survey.state, task)) {
+        var group = Migrations.group(survey.state, task);
+        var targetId =
+            Migrations.arriving(survey.state).stream()
+                .filter(each -> each.getId().equals(task.getId()))
+                .map(Task::getNodeId)
+                .findAny()
+                .orElse(null);
+        var best = targetId == null ? targets.best(group, Migrations.TYPE, _ -> true) : null;
+        if (best != null) {
+          targetId = best.getId();
+          targets.reserve(group, targetId);
+        }
+        var step = DrainPreview.Step.newBuilder();
+        moves.put(
+            task.getId(),
+            targetId == null
+                ? step.setCondition(CONDITION_FAILING)
+                    .setRemark("no node that suits it has room: it stops at the drain's deadline")
+                : step.setCondition(CONDITION_HEALTHY)
+                    .setTo(survey.nodeName(targetId))
+                    .setRemark("migrates live"));
+      }
+    }
+    return moves;
+  }
+
+  /// The outcomes for replicas with volumes, by the ids of their tasks.
+  private Map<String, DrainPreview.Step.Builder> volumeMoves(VolumeTargets targets) {
+    var moves = new HashMap<String, DrainPreview.Step.Builder>();
+    for (var group : DrainPlanner.groups(survey.state, node, survey.now)) {
       var obstacle = DrainPlanner.obstacle(survey.state, node, group, survey.now);
       var target =
           obstacle == null

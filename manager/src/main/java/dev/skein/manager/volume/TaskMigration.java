@@ -42,10 +42,9 @@ record TaskMigration(
     draft.setSourceNodeId(task.getNodeId()).setTargetNodeId(request.getTo());
     var target = request.getTo().isEmpty() ? null : Lookup.node(state, request.getTo());
     var lasting =
-        target == null ? MigrationRules.whyNot(state, task) : MigrationRules.obstacle(state, task);
-    if (lasting == null && target != null) {
-      lasting = MigrationRules.misfit(state, task, target);
-    }
+        target == null
+            ? MigrationRules.whyNot(state, task)
+            : MigrationRules.whyNot(state, task, target);
     // A lack of room or a busy node is no reason to stop a machine.
     if (lasting == null || !request.getCold()) {
       try {
@@ -57,9 +56,7 @@ record TaskMigration(
             : Rejection.precondition("%s; --cold moves it with a restart", refusal.getMessage());
       }
     }
-    var warning =
-        "%s can't migrate, and restarts: %s"
-            .formatted(Migrations.name(state, task.getId()), lasting);
+    var warning = MigrationRules.warning(state, task, lasting);
     return admitted(cold(state, task, draft, target), List.of(warning));
   }
 
@@ -83,7 +80,7 @@ record TaskMigration(
       return ChangeSets.create(
           Kinds.VOLUME_JOB, MoveRules.job(state, move, group.volumes().getFirst(), now));
     }
-    if (!Movable.isMovable(task, state) || Migrations.isMigrating(state, task)) {
+    if (!Movable.isMovable(task, state)) {
       throw Rejection.precondition(
           "%s can't be replaced: that needs a running task of a replicated service, which has no"
               + " generic resources and is not being moved already",

@@ -65,13 +65,23 @@ final class PlanTables {
     long emptied = plan.getNodesList().stream().filter(PlannedNode::getEmptied).count();
     var lines = new ArrayList<String>();
     lines.add("Nodes to switch off:\t" + emptied + " of " + plan.getNodesCount());
-    lines.add("Replicas to move:\t" + plan.getMovesCount());
+    long live = plan.getMovesList().stream().filter(move -> move.getMove().getLive()).count();
+    lines.add(
+        "Replicas to move:\t"
+            + plan.getMovesCount()
+            + (live == 0 ? "" : ", " + live + " of them live"));
     if (plan.getMovesList().stream().anyMatch(move -> move.getMove().getVolumesCount() > 0)) {
+      boolean stops =
+          plan.getMovesList().stream()
+              .map(PlannedMove::getMove)
+              .anyMatch(move -> move.getVolumesCount() > 0 && !move.getLive());
       boolean isKnown = plan.getMovesList().stream().allMatch(move -> move.getVolumeBytes() >= 0);
       lines.add(
-          "Data to move:\t%s%s; a replica stops for a moment when its volumes move"
+          "Data to move:\t%s%s%s"
               .formatted(
-                  isKnown ? "" : "at least ", Human.bytes(Math.max(0, plan.getVolumeBytes()))));
+                  isKnown ? "" : "at least ",
+                  Human.bytes(Math.max(0, plan.getVolumeBytes())),
+                  stops ? "; a replica stops for a moment when its volumes move" : ""));
     }
     if (plan.getWattsSaved() > 0) {
       lines.add("Power saved:\t" + Csv.plain(plan.getWattsSaved()) + " W");

@@ -149,6 +149,12 @@ public final class Rebalance {
     Function<JsonElement, String> from = move -> name.apply(Json.text(move, "FromNodeID"));
     Function<JsonElement, String> to = move -> name.apply(Json.text(move, "ToNodeID"));
     var moves = Json.array(answer, "Moves");
+    Json.texts(answer, "Warnings").forEach(context::warn);
+    Function<JsonElement, String> live = move -> Json.flag(move, "Live") ? "yes" : "";
+    String table =
+        TABLE
+            + (arguments.is("move-volumes") ? "\t{{.Volumes}}" : "")
+            + (moves.asList().stream().map(live).allMatch(String::isEmpty) ? "" : "\t{{.Live}}");
     boolean isCsv = "csv".equals(arguments.text("format"));
     context
         .out()
@@ -160,12 +166,12 @@ public final class Rebalance {
                     .text("to", to)
                     .text("volumes", move -> String.join(" ", Json.texts(move, "Volumes")))
                     .render(moves.asList())
-                : new Listing<JsonElement>(
-                        arguments.is("move-volumes") ? TABLE + "\t{{.Volumes}}" : TABLE, "Task")
+                : new Listing<JsonElement>(table, "Task")
                     .field("Task", task)
                     .field("From", from)
                     .field("To", to)
                     .field("Volumes", move -> String.join(",", Json.texts(move, "Volumes")))
+                    .field("Live", live)
                     .addAll(moves)
                     .render(arguments.text("format"), false));
     Consumer<String> say = isCsv ? context::printError : context::println;

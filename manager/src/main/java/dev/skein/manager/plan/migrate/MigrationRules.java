@@ -64,6 +64,21 @@ public final class MigrationRules {
     return reason;
   }
 
+  /// Why the task can't migrate to this node; null if the node suits it.
+  public static @Nullable String whyNot(ClusterState state, Task task, Node node) {
+    var obstacle = obstacle(state, task);
+    var misfit = obstacle == null ? misfit(state, task, node) : null;
+    return misfit == null
+        ? obstacle
+        : "node %s does not suit it: %s".formatted(NodeNames.of(node), misfit);
+  }
+
+  /// Tells a user of a task that moves cold.
+  public static String warning(ClusterState state, Task task, String whyNot) {
+    return "%s can't migrate, and has to stop: %s"
+        .formatted(Migrations.name(state, task.getId()), whyNot);
+  }
+
   /// What ties the task to its node; null for nothing.
   public static @Nullable String obstacle(ClusterState state, Task task) {
     var spec = revisions(state, task).of(task).getTask();

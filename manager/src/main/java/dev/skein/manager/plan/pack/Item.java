@@ -26,6 +26,9 @@ final class Item {
   long bytes;
   boolean isSizeKnown = true;
 
+  /// Whether it is one virtual machine that can migrate. It goes only to nodes that suit it.
+  boolean isLive;
+
   /// Why a rearrangement can't move it.
   @Nullable String obstacle;
 

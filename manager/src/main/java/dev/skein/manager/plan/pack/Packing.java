@@ -1,7 +1,9 @@
 package dev.skein.manager.plan.pack;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.Demand;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.plan.schedule.Refusal;
 import dev.skein.manager.plan.volume.VolumeTargets;
@@ -27,6 +29,7 @@ final class Packing {
   private static final int NAMES_MAX = 3;
   private static final double NEVER = Double.MAX_VALUE;
 
+  private final ClusterState state;
   private final MoveBoard board;
   private final VolumeTargets targets;
   private final Demand demand;
@@ -41,6 +44,7 @@ final class Packing {
 
   /// @param sites with the items that run on them
   Packing(ClusterState state, Demand demand, List<Site> sites) {
+    this.state = state;
     this.board = new MoveBoard(state);
     this.targets = new VolumeTargets(state);
     this.demand = demand;
@@ -186,7 +190,7 @@ final class Packing {
     return bytes > site.disk.getFreeBytes() ? DISK : null;
   }
 
-  private @Nullable String objection(VolumeGroup group, Site to) {
+  private @Nullable String objection(VolumeGroup group, Site to, VolumeJobType type) {
     var coming = to.incoming.stream().map(other -> Objects.requireNonNull(other.group).volumes());
     if (!Collections.disjoint(to.volumes, group.volumes())
         || coming.anyMatch(names -> !Collections.disjoint(names, group.volumes()))) {
@@ -197,8 +201,8 @@ final class Packing {
     }
     // Replicas that don't run have constraints too. Asking about them takes long.
     return VolumeGroup.replicas(group.claims()).size() > group.tasks().size()
-        ? targets.refusal(group, to.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE)
-        : VolumeTargets.lack(to.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
+        ? targets.refusal(group, to.node, type)
+        : VolumeTargets.lack(to.node, type);
   }
 
   private @Nullable String objection(Item item, Site to) {
@@ -217,7 +221,9 @@ final class Packing {
         return objection;
       }
     }
-    return item.group == null ? null : objection(item.group, to);
+    var misfit = item.isLive ? MigrationRules.misfit(state, item.tasks.getFirst(), to.node) : null;
+    var type = item.isLive ? Migrations.TYPE : VolumeJobType.VOLUME_JOB_TYPE_MOVE;
+    return misfit != null || item.group == null ? misfit : objection(item.group, to, type);
   }
 
   private List<Site> others(Item item) {

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.pack;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Updates;
@@ -8,6 +9,7 @@ import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.Demand;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.model.Defaults;
@@ -120,6 +122,7 @@ final class Survey {
       }
       var item = new Item(name + "." + task.getSlot(), List.of(task), load, site);
       item.obstacle = obstacle(service, task, item.name);
+      item.isLive = MigrationRules.canMigrate(state, task);
       replicas.put(task.getId(), item);
       running.add(task.getSlot());
     }
@@ -191,6 +194,9 @@ final class Survey {
     }
     if (Updates.isRolling(service)) {
       return "service " + service.getSpec().getName() + " is being updated";
+    }
+    if (Migrations.isMigrating(state, task)) {
+      return name + " is migrating";
     }
     if (task.getGenericResourcesCount() > 0) {
       return name + " has generic resources of this node";
@@ -283,6 +289,7 @@ final class Survey {
             new Load(demand.steps()),
             site);
     item.group = group;
+    item.isLive = members.getFirst().isLive;
     item.obstacle = group.obstacle(VolumeGroup.Need.MOVE);
     for (var member : members) {
       item.load.add(member.load, 1);
@@ -291,7 +298,8 @@ final class Survey {
     if (VolumeJobs.of(state, group.nodeId(), group.volumes()) != null) {
       item.obstacle = item.name + " is being moved, backed up or restored";
     }
-    var lack = VolumeTargets.lack(site.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
+    var lack =
+        item.isLive ? null : VolumeTargets.lack(site.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
     if (item.obstacle == null && lack != null) {
       item.obstacle = item.name + " can't leave the node: " + lack;
     }

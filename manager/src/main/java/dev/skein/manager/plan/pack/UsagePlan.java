@@ -278,10 +278,11 @@ public final class UsagePlan {
   private void addMoves(Item item, Site from) {
     var to = Objects.requireNonNull(item.site);
     for (var task : item.tasks) {
-      var move = Movable.move(task, to.node.getId()).toBuilder();
+      var move = Movable.move(state, task, to.node.getId()).toBuilder();
       if (item.group != null) {
         move.addAllVolumes(VolumeGroup.volumesOf(state, task, task.getNodeId()));
       }
+      plan.addAllWarnings(Movable.warnings(state, List.of(move.build())));
       var isFirst = task.equals(item.tasks.getFirst());
       plan.addMovesBuilder()
           .setMove(move)

@@ -1,8 +1,10 @@
 package dev.skein.manager.plan.rearrange;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
@@ -14,8 +16,10 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 
 /// Decides which tasks may be moved: running replicas that are alone in their slot.
 public final class Movable {
@@ -34,7 +38,8 @@ public final class Movable {
         || task.getSlot() == 0
         // Only the scheduler can assign another node's generic resources.
         || task.getGenericResourcesCount() > 0
-        || Lineage.isLost(task, state)) {
+        || Lineage.isLost(task, state)
+        || Migrations.isMigrating(state, task)) {
       return false;
     }
     var service = state.service(task.getServiceId());
@@ -56,14 +61,34 @@ public final class Movable {
     return Math.max(0, Defaults.replicas(service.getSpec()) - running.size());
   }
 
-  public static Move move(Task task, String toNodeId) {
+  /// The task's move, which is live if it can be.
+  public static Move move(ClusterState state, Task task, String toNodeId) {
+    var target = Objects.requireNonNull(state.node(toNodeId));
     return Move.newBuilder()
+        .setLive(task.getStatus().hasVm() && MigrationRules.whyNot(state, task, target) == null)
         .setTaskId(task.getId())
         .setServiceId(task.getServiceId())
         .setSlot(task.getSlot())
         .setFromNodeId(task.getNodeId())
         .setToNodeId(toNodeId)
         .build();
+  }
+
+  /// Says which virtual machines the moves restart, and why.
+  public static List<String> warnings(ClusterState state, List<Move> moves) {
+    var warnings = new ArrayList<String>();
+    for (var move : moves) {
+      var task = state.task(move.getTaskId());
+      var target = state.node(move.getToNodeId());
+      var why =
+          task != null && task.getStatus().hasVm() && !move.getLive() && target != null
+              ? MigrationRules.whyNot(state, task, target)
+              : null;
+      if (task != null && why != null) {
+        warnings.add(MigrationRules.warning(state, task, why));
+      }
+    }
+    return warnings;
   }
 
   /// The task that starts on another node, and then takes over from this one.

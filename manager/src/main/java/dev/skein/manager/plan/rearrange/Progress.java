@@ -9,6 +9,7 @@ import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
@@ -80,7 +81,10 @@ final class Progress {
   @Nullable String read(Map<String, String> failed) {
     String failure = null;
     for (var move : rearrangement.getMovesList()) {
-      var why = move.getVolumesCount() > 0 ? readJob(move) : readTasks(move, failed);
+      var why =
+          move.getLive()
+              ? readMigration(move)
+              : move.getVolumesCount() > 0 ? readJob(move) : readTasks(move, failed);
       failure = why == null ? failure : why;
       if (emptying == null && !(toDo.isEmpty() && underWay.isEmpty())) {
         emptying = move.getFromNodeId();
@@ -149,6 +153,26 @@ final class Progress {
         move, "it did not run within " + RearrangePlanner.PATIENCE.toMinutes() + " minutes");
   }
 
+  private @Nullable String readMigration(Move move) {
+    var attempts = volumes.attempts(move);
+    var job = attempts.isEmpty() ? null : attempts.getLast();
+    var task = state.task(move.getTaskId());
+    if (job != null && !VolumeJobs.isFinished(job)) {
+      underWay.add(job.getId());
+    } else if (job != null && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE) {
+      arrived(job.getPhaseSince());
+    } else if (job != null
+        && (attempts.size() >= MigrationRules.ATTEMPTS_MAX
+            || job.getMessage().equals(VolumeJobs.CANCELLED))) {
+      return "%s failed: %s".formatted(VolumeJobs.describe(state, job), job.getMessage());
+    } else if (task != null
+        && task.getNodeId().equals(move.getFromNodeId())
+        && Movable.isMovable(task, state)) {
+      toDo.add(move);
+    }
+    return null;
+  }
+
   private void arrived(Timestamp time) {
     moved++;
     var since = Times.instant(time);
@@ -186,7 +210,10 @@ final class Progress {
       if (isPointless(move) || (isLater && !urgent.contains(move))) {
         continue;
       }
-      var obstacle = move.getVolumesCount() > 0 ? beginJob(move, ids) : beginTask(move, tasks);
+      var obstacle =
+          move.getLive()
+              ? beginMigration(move, ids)
+              : move.getVolumesCount() > 0 ? beginJob(move, ids) : beginTask(move, tasks);
       if (obstacle != null && blocked == null) {
         blocked =
             new Blocked(
@@ -254,6 +281,29 @@ final class Progress {
     try {
       var job = volumes.begin(move, group, ids);
       plan.create(job);
+      underWay.add(job.getId());
+      return null;
+    } catch (Rejection e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  /// A migration takes nothing down, so it does not wait for missing replicas.
+  private @Nullable String beginMigration(Move move, IdSource ids) {
+    for (var failed : volumes.attempts(move)) {
+      var due = Times.instant(failed.getPhaseSince()).plus(MigrationRules.PAUSE);
+      if (now.isBefore(due)) {
+        plan.wake(new DirtyKey.OfVolumeJobs(), due);
+        lastProgress = now;
+        return failed.getMessage();
+      }
+    }
+    try {
+      var task = Objects.requireNonNull(state.task(move.getTaskId()));
+      // Only a plan by usage knows whether another node can bear the load.
+      var job = volumes.migrate(move, task, !rearrangement.getNodeByNode(), ids);
+      plan.create(job);
+      board.add(task, job.getTargetNodeId());
       underWay.add(job.getId());
       return null;
     } catch (Rejection e) {

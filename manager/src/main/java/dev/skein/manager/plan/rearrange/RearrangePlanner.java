@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// starts a replacement on the other node first, whatever the service's update order is; the
 /// restart planner stops the old task once the new one runs. A move that has become pointless is
 /// skipped. One that fails ends the rearrangement; its old task has kept running. A replica
-/// with volumes is moved by a job, which stops it first.
+/// with volumes is moved by a job, which stops it first. A virtual machine migrates if it can.
 ///
 /// If the cluster is configured so, a rebalance begins automatically when a node has joined or
 /// returned.

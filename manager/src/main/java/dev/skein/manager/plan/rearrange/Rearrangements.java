@@ -32,6 +32,7 @@ public final class Rearrangements {
       var plan = ConsolidatePlan.of(state, moveVolumes);
       return RearrangeResponse.newBuilder()
           .addAllMoves(plan.moves())
+          .addAllWarnings(Movable.warnings(state, plan.moves()))
           .addAllEmptiedNodeIds(plan.emptied())
           .addAllRemarks(plan.remarks())
           .build();
@@ -40,7 +41,10 @@ public final class Rearrangements {
         service == null
             ? SpreadPlan.of(state, moveVolumes)
             : SpreadPlan.of(state, service, moveVolumes);
-    return RearrangeResponse.newBuilder().addAllMoves(moves).build();
+    return RearrangeResponse.newBuilder()
+        .addAllMoves(moves)
+        .addAllWarnings(Movable.warnings(state, moves))
+        .build();
   }
 
   /// Whether a rearrangement is in progress.

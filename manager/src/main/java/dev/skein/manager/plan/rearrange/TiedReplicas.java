@@ -1,7 +1,9 @@
 package dev.skein.manager.plan.rearrange;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
@@ -14,18 +16,26 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a replica may take its volumes along in a plan that moves one replica at a time.
-/// Lives for one plan.
+/// A machine that can migrate always may, and goes only to nodes that suit it. Lives for one plan.
 final class TiedReplicas {
   private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 
   private final ClusterState state;
-  private final @Nullable VolumeTargets targets;
+  private final boolean isAllowed;
+  private final VolumeTargets targets;
+  private final Map<String, Boolean> live = new HashMap<>();
   private final Map<String, VolumeGroup> groups = new HashMap<>();
 
   /// @param isAllowed whether the user has asked to move volumes
   TiedReplicas(ClusterState state, boolean isAllowed) {
     this.state = state;
-    this.targets = isAllowed ? new VolumeTargets(state) : null;
+    this.isAllowed = isAllowed;
+    this.targets = new VolumeTargets(state);
+  }
+
+  private boolean isLive(Task task) {
+    return task.getStatus().hasVm()
+        && live.computeIfAbsent(task.getId(), _ -> MigrationRules.canMigrate(state, task));
   }
 
   /// Null if the task is not tied to its node.
@@ -38,8 +48,11 @@ final class TiedReplicas {
 
   /// Why its volumes keep the task on its node; null if they don't.
   @Nullable String obstacle(Task task) {
+    if (isLive(task)) {
+      return null;
+    }
     var name = Movable.name(state, task.getServiceId(), task.getSlot());
-    if (targets == null) {
+    if (!isAllowed) {
       var service = state.service(task.getServiceId());
       return service != null && VolumeHomes.binds(service)
           ? name + " has its volume data on this node"
@@ -61,15 +74,18 @@ final class TiedReplicas {
 
   /// Whether the node may take the volumes of a task that has no [#obstacle].
   boolean fits(Node node, Task task) {
-    var group = targets == null ? null : groupOf(task);
-    return targets == null || group == null || targets.refusal(group, node, MOVE) == null;
+    var group = groupOf(task);
+    if (group == null) {
+      return !isLive(task) || MigrationRules.misfit(state, task, node) == null;
+    }
+    return targets.refusal(group, node, isLive(task) ? Migrations.TYPE : MOVE) == null;
   }
 
   /// The task's move. Its volumes count as those of the other node from now on.
   Move move(Task task, String toNodeId) {
-    var move = Movable.move(task, toNodeId);
+    var move = Movable.move(state, task, toNodeId);
     var group = groupOf(task);
-    if (targets == null || group == null) {
+    if (group == null) {
       return move;
     }
     targets.reserve(group, toNodeId);

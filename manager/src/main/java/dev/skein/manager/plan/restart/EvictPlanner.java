@@ -3,6 +3,7 @@ package dev.skein.manager.plan.restart;
 import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
@@ -11,6 +12,7 @@ import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.migrate.Evacuation;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
@@ -41,7 +43,8 @@ import org.jspecify.annotations.Nullable;
 /// services have no other place.
 ///
 /// If a drain moves volumes, replicas that have some keep running until a job moves them.
-/// The deadline ends their stay only when no move from the node is under way.
+/// The deadline ends their stay only when no move from the node is under way. Virtual machines stay
+/// for their [Evacuation].
 public final class EvictPlanner implements Planner {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
@@ -52,7 +55,8 @@ public final class EvictPlanner implements Planner {
   // task of the service changes. An index: it is derived from the state.
   private final Map<String, Set<Slot>> held = new HashMap<>();
 
-  // Slots that wait for their volumes. They are examined again when a job changes. Also an index.
+  // Slots that wait for their volumes or migrations. They are examined again when a job changes.
+  // Also an index.
   private final Set<Slot> awaiting = new TreeSet<>();
 
   public EvictPlanner(TaskFactory tasks) {
@@ -140,7 +144,7 @@ public final class EvictPlanner implements Planner {
         if (service == null || !service.evicts(task, node)) {
           continue;
         }
-        if (awaitsItsVolumes(task, node, service)) {
+        if (awaitsItsVolumes(task, node, service) || migrates(task, node)) {
           awaiting.add(slot);
           var deadline = deadline(node, service);
           plan.wake(
@@ -160,6 +164,12 @@ public final class EvictPlanner implements Planner {
       return VolumeJobs.keepsReplicas(state, node, now)
           && task.getSlot() > 0
           && VolumeHomes.binds(service.service());
+    }
+
+    private boolean migrates(Task task, Node node) {
+      return Requirements.isDrained(node)
+          ? new Evacuation(state, node, task, now).stays()
+          : Migrations.isMigrating(state, task);
     }
 
     private @Nullable ServiceRevisions revisions(String serviceId) {

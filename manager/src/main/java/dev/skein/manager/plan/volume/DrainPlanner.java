@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.volume;
 
 import dev.skein.manager.fact.Lineage;
+import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.fact.VolumeJobs;
@@ -8,11 +9,14 @@ import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.migrate.Evacuation;
+import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -21,6 +25,7 @@ import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -28,16 +33,18 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Moves the volumes off each node that is drained with `move_volumes`, one group at a time. A
-/// group whose move has failed is tried again after a pause, on another node if there is one.
+/// Migrates the virtual machines off each drained node, each by its [Evacuation].
+///
+/// Moves the other volumes off each node that is drained with `move_volumes`, one group at a time.
+/// A group whose move has failed is tried again after a pause, on another node if there is one.
 ///
 /// Runs before the planner that evicts tasks, which lets replicas stay while their volumes move.
 public final class DrainPlanner implements Planner {
-  /// The `origin` of its jobs.
-  public static final String ORIGIN = "drain";
+  private static final String ORIGIN = Evacuation.ORIGIN;
 
   /// An attempt may stop the replicas, so a drain does not try for ever.
   static final int ATTEMPTS_MAX = 3;
@@ -61,31 +68,88 @@ public final class DrainPlanner implements Planner {
   public Plan plan(ClusterState state, Dirty dirty, Instant now) {
     var plan = Plan.builder();
     draining.addAll(dirty.nodes());
-    if (draining.removeIf(id -> !movesVolumes(state.node(id)))) {
+    draining.removeIf(id -> !isDrained(state.node(id)));
+    if (!dirty.nodes().isEmpty()) {
       cancelCopies(state, plan, now);
     }
-    if (draining.isEmpty()) {
+    // The search for a target reads the whole cluster, so it does not follow each task's change.
+    if (draining.isEmpty() || !mayHaveFreed(state, dirty)) {
       return plan.build();
     }
     var rules = new VolumeJobRules(state, now);
-    for (var id : draining) {
-      var node = Objects.requireNonNull(state.node(id));
-      var isBusy = Lineage.isDown(node) || VolumeJobs.isMovingFrom(state, id);
-      var groups = isBusy ? List.<VolumeGroup>of() : groups(state, node);
-      if (mayHaveFreed(state, dirty)) {
-        beginNext(state, node, groups, rules, plan, now);
-      } else if (!groups.isEmpty()) {
-        // The search for a target reads the whole cluster, so it does not follow each task's
-        // change.
-        plan.wake(new DirtyKey.OfNode(id), now.plus(PAUSE));
+    var nodes =
+        draining.stream()
+            .map(id -> Objects.requireNonNull(state.node(id)))
+            .filter(node -> !Lineage.isDown(node))
+            .toList();
+    var migrates = false;
+    for (var node : nodes) {
+      for (var task : machines(state, node)) {
+        migrates |= migrate(new Evacuation(state, node, task, now), rules, plan);
+      }
+    }
+    // The state does not show yet that machines have these migrations, or wait for them.
+    Predicate<Task> mayWait =
+        migrates ? task -> MigrationRules.canMigrate(state, task) : _ -> false;
+    for (var node : nodes) {
+      if (movesVolumes(node) && !VolumeJobs.isMovingFrom(state, node.getId())) {
+        var groups =
+            groups(state, node, now).stream()
+                .filter(group -> group.tasks().stream().noneMatch(mayWait));
+        beginNext(state, node, groups.toList(), rules, plan, now);
       }
     }
     return plan.build();
   }
 
+  /// The started virtual machines of a node that have another place.
+  public static List<Task> machines(ClusterState state, Node node) {
+    return state.tasksOfNode(node.getId()).stream()
+        .filter(task -> task.getStatus().hasVm() && TaskStates.isLive(task) && task.getSlot() > 0)
+        .toList();
+  }
+
+  /// Says which of the node's machines a drain can't migrate, and why.
+  public static List<String> warnings(ClusterState state, Node node, int max) {
+    var warnings = new ArrayList<String>();
+    for (var task : machines(state, node)) {
+      var why = warnings.size() < max ? MigrationRules.whyNot(state, task) : null;
+      if (why != null) {
+        warnings.add(MigrationRules.warning(state, task, why));
+      }
+    }
+    return warnings;
+  }
+
+  /// @return whether a migration begins
+  private boolean migrate(Evacuation machine, VolumeJobRules rules, Plan.Builder plan) {
+    var key = new DirtyKey.OfNode(machine.node().getId());
+    if (machine.now().isBefore(machine.deadline())) {
+      plan.wake(key, machine.deadline());
+    }
+    var due = machine.dueAt();
+    if (due == null) {
+      return false;
+    }
+    if (machine.now().isBefore(due)) {
+      plan.wake(key, due);
+      return false;
+    }
+    try {
+      var tried = machine.failures().stream().map(VolumeJob::getTargetNodeId).toList();
+      var job = rules.migrate(draft(ORIGIN, ""), machine.task(), tried);
+      plan.create(job.toBuilder().setId(ids.next()).build());
+      return true;
+    } catch (Rejection _) {
+      // The change that makes room, or ends another job, causes the next round.
+      return false;
+    }
+  }
+
   /// Whether the changes may have given a group a target, or ended what kept it from moving.
   private static boolean mayHaveFreed(ClusterState state, Dirty dirty) {
     return dirty.volumeJobs()
+        || dirty.cluster()
         || !dirty.nodes().isEmpty()
         || !dirty.services().isEmpty()
         || dirty.tasks().stream()
@@ -93,15 +157,21 @@ public final class DrainPlanner implements Planner {
             .anyMatch(task -> task == null || !TaskStates.isLive(task));
   }
 
+  private static boolean isDrained(@Nullable Node node) {
+    return node != null
+        && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN;
+  }
+
   private static boolean movesVolumes(@Nullable Node node) {
     return node != null && node.getSpec().getMoveVolumes();
   }
 
   /// A move that has stopped its replicas already is completed.
-  private void cancelCopies(ClusterState state, Plan.Builder plan, Instant now) {
+  private static void cancelCopies(ClusterState state, Plan.Builder plan, Instant now) {
     for (var job : VolumeJobs.unfinished(state)) {
+      var source = state.node(job.getSourceNodeId());
       if (job.getOrigin().equals(ORIGIN)
-          && !draining.contains(job.getSourceNodeId())
+          && !(Migrations.is(job) ? isDrained(source) : movesVolumes(source))
           && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
         plan.update(VolumeJobs.failed(job, "the drain has ended", now));
       }
@@ -153,9 +223,13 @@ public final class DrainPlanner implements Planner {
   }
 
   /// The groups that a drain moves: those to which a replica of a present service is tied. Replicas
-  /// that are down come first.
-  public static List<VolumeGroup> groups(ClusterState state, Node node) {
+  /// that are down come first. Machines that migrate take their own volumes along.
+  public static List<VolumeGroup> groups(ClusterState state, Node node, Instant now) {
     return VolumeGroup.allOn(state, node.getId()).stream()
+        .filter(
+            group ->
+                group.tasks().stream()
+                    .noneMatch(task -> new Evacuation(state, node, task, now).stays()))
         .filter(
             group ->
                 group.claims().stream()
@@ -170,7 +244,8 @@ public final class DrainPlanner implements Planner {
   /// The failed moves of the group during this drain, oldest first.
   private static List<VolumeJob> failures(ClusterState state, Node node, VolumeGroup group) {
     return state.objects(Kinds.VOLUME_JOB).values().stream()
-        .filter(job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED)
+        .filter(
+            job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED && !Migrations.is(job))
         .filter(job -> job.getOrigin().equals(ORIGIN) && job.getSourceNodeId().equals(node.getId()))
         .filter(job -> Times.compare(job.getCreatedAt(), node.getDrainStartedAt()) >= 0)
         .filter(job -> !Collections.disjoint(job.getVolumesList(), group.volumes()))

@@ -159,7 +159,7 @@ public final class VolumeProblems {
   }
 
   private Stream<String> unmoved(Node node) {
-    return DrainPlanner.groups(state, node).stream()
+    return DrainPlanner.groups(state, node, now).stream()
         .mapMulti(
             (group, texts) -> {
               var obstacle = DrainPlanner.obstacle(state, node, group, now);

@@ -1,6 +1,5 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.manager.fact.Migrations;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -86,8 +85,8 @@ final class Reports {
         continue;
       }
       if (!task.getNodeId().equals(from.nodeId)) {
-        if (!task.getMigrationId().isEmpty() || Migrations.isMigrating(state, task)) {
-          // The source of a migration may not know of the switch yet.
+        if (task.getStatus().hasVm()) {
+          // A node may not know yet how the machine's migration has ended.
           continue;
         }
         throw Status.PERMISSION_DENIED

@@ -145,7 +145,7 @@ public final class LogBroker implements DispatchListener {
       Leadership current, ClusterState now, LogCall call, Iterable<Task> tasks, boolean later) {
     var byNode = new TreeMap<String, List<Task>>();
     for (var task : tasks) {
-      if (call.wants(task) && hasLogs(task) && call.known.add(task.getId())) {
+      if (call.wants(task) && hasLogs(task) && call.ask(task)) {
         byNode.computeIfAbsent(task.getNodeId(), ignored -> new ArrayList<>()).add(task);
       }
     }
@@ -195,7 +195,7 @@ public final class LogBroker implements DispatchListener {
       return;
     }
     // A follower gets them when the node returns, which after a change of leader is at once.
-    call.known.removeAll(logs.sources.keySet());
+    call.askAgain(logs);
     if (!call.resumes() || !call.mayGrow(now) || Lineage.isDown(node)) {
       call.client.warn(
           "node %s is not connected: the logs of %s are missing"

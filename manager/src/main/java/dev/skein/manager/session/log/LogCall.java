@@ -26,8 +26,8 @@ final class LogCall {
   /// Id of the requested task, or "".
   final String taskId;
 
-  /// Ids of the tasks whose nodes were asked.
-  final Set<String> known = new HashSet<>();
+  /// The node that was asked for each task, by their ids.
+  private final Map<String, String> known = new HashMap<>();
 
   final Set<NodeLogs> open = new HashSet<>();
   /// How far the client was served: a follower continues there when a lost node returns.
@@ -49,6 +49,21 @@ final class LogCall {
 
   boolean wants(Task task) {
     return taskId.isEmpty() ? task.getServiceId().equals(serviceId) : task.getId().equals(taskId);
+  }
+
+  /// Notes that the task's node is asked; false if it was already. A machine that has migrated has
+  /// a new log.
+  boolean ask(Task task) {
+    var before = known.put(task.getId(), task.getNodeId());
+    if (before != null && !before.equals(task.getNodeId())) {
+      positions.forget(task.getId());
+    }
+    return !task.getNodeId().equals(before);
+  }
+
+  /// The node is asked again for those of the tasks that it still has.
+  void askAgain(NodeLogs logs) {
+    logs.sources.keySet().forEach(id -> known.remove(id, logs.nodeId));
   }
 
   boolean follows() {
@@ -92,7 +107,7 @@ final class LogCall {
 
   /// The node's lines were lost; it is asked for them again when it returns.
   void lost(NodeLogs logs) {
-    known.removeAll(logs.sources.keySet());
+    askAgain(logs);
     var last = logs.last();
     if (last != null) {
       seenOfNode.put(logs.nodeId, last);

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.plan.volume.MachineWorld;
 import dev.skein.manager.plan.volume.VolumeWorld;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.DiscreteGenericResource;
@@ -25,6 +26,7 @@ import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.StoredVolume;
+import dev.skein.proto.v1.VmSupport;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
@@ -201,6 +203,19 @@ class UsagePlanTest {
             "b: too little disk space",
             "c: its free disk space is not known",
             "d: it can't run rsync");
+  }
+
+  @Test
+  void aMachineMigratesToTheNodeThatSuitsIt() {
+    var spec = mounting("erp", "disk");
+    spec.getTaskTemplateBuilder().setRuntime("vm");
+    var fleet = three().run(spec, cpus(0.5, 0.5), "c").stores("c", "disk", 5_000);
+    MachineWorld.join(fleet.world, "a", VmSupport.Builder::clearCpuModels);
+    List.of("b", "c").forEach(node -> MachineWorld.join(fleet.world, node, _ -> {}));
+    MachineWorld.boot(fleet.world, fleet.world.task("erp-1"));
+
+    assertThat(fleet.moves()).containsExactly("erp.1 c>b");
+    assertThat(fleet.plan().getMoves(0).getMove().getLive()).isTrue();
   }
 
   @Test

@@ -1,0 +1,37 @@
+package dev.skein.manager.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.plan.volume.MachineWorld;
+import dev.skein.manager.sight.Sight;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+class DrainRehearsalTest {
+  @Test
+  void thePreviewSaysWhichMachinesMigrate() {
+    var lab = new MachineWorld();
+    var tied = MachineWorld.machine("tied");
+    tied.getTaskTemplateBuilder().getVmBuilder().addArguments("-no-hpet");
+    lab.start(tied);
+    lab.start(MachineWorld.machine("erp", "disk"));
+    lab.join("a", _ -> {});
+    var state = lab.world.state();
+    var survey = new Survey(Sight.all(state), Map.of(), List.of(), lab.world.now());
+
+    var preview =
+        new DrainRehearsal(survey, Objects.requireNonNull(state.node("z")), true).preview();
+
+    assertThat(preview.getStepsList())
+        .extracting(step -> step.getTask() + ">" + step.getTo() + ": " + step.getRemark())
+        .containsExactlyInAnyOrder(
+            "erp.1>a: migrates live",
+            "tied.1>a: the service is unavailable until it has started there");
+    assertThat(preview.getWarningsList())
+        .singleElement()
+        .asString()
+        .startsWith("tied.1 can't migrate");
+  }
+}

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.vm;
 
 import dev.skein.host.cgroup.Feature;
+import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
@@ -369,6 +370,11 @@ public final class VmRuntime implements TaskRuntime {
     } catch (NoSuchFileException e) {
       return CompletableFuture.failedFuture(e);
     }
+  }
+
+  /// See [ProcessRuntime#freeze]. The disks then are as after a power failure.
+  public Freezer.Freeze freeze(String taskId) throws IOException {
+    return supervisorOf(taskId).freeze(taskId);
   }
 
   @Override

@@ -41,8 +41,8 @@ public final class ContainerLab {
   static final Duration LIMIT = Duration.ofMinutes(2);
 
   public final Path directory = Files.createTempDirectory("skein-container");
-  final String daemonId = "test-" + UUID.randomUUID();
-  final PrivateRegistry registry;
+  public final String daemonId = "test-" + UUID.randomUUID();
+  public final PrivateRegistry registry;
 
   /// `busybox`, which names no command of its own.
   public final String image;
@@ -111,7 +111,7 @@ public final class ContainerLab {
     return new Engine(config().sockets(), "skein-" + daemonId);
   }
 
-  List<String> containers() throws IOException {
+  public List<String> containers() throws IOException {
     try (var engine = engine()) {
       return engine.containers();
     }
@@ -119,7 +119,7 @@ public final class ContainerLab {
 
   /// Returns when containerd has collected its garbage. Its own schedule may leave that for
   /// minutes.
-  void collectGarbage() throws IOException {
+  public void collectGarbage() throws IOException {
     try (var engine = engine()) {
       engine
           .containerd()

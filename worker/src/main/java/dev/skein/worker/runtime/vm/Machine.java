@@ -1,21 +1,28 @@
 package dev.skein.worker.runtime.vm;
 
+import com.google.gson.JsonElement;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.process.Signal;
 import dev.skein.proto.v1.VmStatus;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.UserCommand;
+import dev.skein.worker.runtime.log.LogStream;
 import dev.skein.worker.runtime.process.ProcessRuntime;
+import dev.skein.worker.runtime.vm.guest.GuestAccess;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -58,6 +65,7 @@ public final class Machine {
   private final CompletableFuture<Exit> exit = new CompletableFuture<>();
   private final Object connecting = new Object();
   private volatile @Nullable Qmp qmp;
+  private volatile @Nullable GuestAccess guest;
   private volatile boolean closed;
   private volatile boolean diskFull;
 
@@ -160,6 +168,33 @@ public final class Machine {
       }
       return present;
     }
+  }
+
+  /// Its commands and consoles. Throws [NoSuchFileException] if it does not run.
+  GuestAccess guest(InstantSource clock) throws IOException {
+    synchronized (connecting) {
+      if (closed || !runs()) {
+        throw new NoSuchFileException("task " + id() + " does not run");
+      }
+      var present = guest;
+      if (present == null) {
+        var log = processes.directory(id()).log().resolve(LogStream.STDOUT.fileName());
+        var ports = new GuestAccess.Ports(socket(AGENT), socket(SERIAL), socket(SCREEN), log);
+        var env = Objects.requireNonNull(spec().container()).spec().getEnvList();
+        present =
+            new GuestAccess(
+                ports, this::hasAgent, UserCommand.environment(false, env), clock.millis());
+        guest = present;
+      }
+      return present;
+    }
+  }
+
+  private boolean hasAgent() throws IOException {
+    return qmp().execute("query-chardev").getAsJsonArray().asList().stream()
+        .map(JsonElement::getAsJsonObject)
+        .filter(device -> device.get("label").getAsString().equals(AGENT))
+        .anyMatch(device -> device.get("frontend-open").getAsBoolean());
   }
 
   /// Waits until QEMU has built the machine. Throws with QEMU's reason if it ends instead.
@@ -317,6 +352,7 @@ public final class Machine {
 
   void close() {
     closed = true;
+    Optional.ofNullable(guest).ifPresent(GuestAccess::close);
     var present = qmp;
     if (present != null) {
       present.close();

@@ -8,9 +8,12 @@ import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Accelerator;
+import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.VmSupport;
+import dev.skein.worker.runtime.Execution;
 import dev.skein.worker.runtime.Exit;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
@@ -18,12 +21,14 @@ import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.MachineImages;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
+import dev.skein.worker.runtime.vm.guest.Seed;
 import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -171,7 +176,7 @@ public final class VmRuntime implements TaskRuntime {
       var prepared = prepare(spec, mount -> acquire(spec.id(), mount));
       return given -> {
         try (var _ = volumes.start(spec.id())) {
-          return launch(spec.id(), prepared, given, Map.of(), seed(spec, given)).view();
+          return launch(spec.id(), prepared, given, Map.of(), Seed.of(spec, given).image()).view();
         }
       };
     }
@@ -218,12 +223,6 @@ public final class VmRuntime implements TaskRuntime {
         throw e;
       }
     }
-  }
-
-  /// cloud-init's disk, or nothing.
-  @SuppressWarnings("unused")
-  private static byte[] seed(TaskSpec spec, Provisions given) {
-    return new byte[0];
   }
 
   private DiskFiles.Place acquire(String taskId, MountSpec mount)
@@ -375,6 +374,22 @@ public final class VmRuntime implements TaskRuntime {
   /// See [ProcessRuntime#freeze]. The disks then are as after a power failure.
   public Freezer.Freeze freeze(String taskId) throws IOException {
     return supervisorOf(taskId).freeze(taskId);
+  }
+
+  @Override
+  public Execution exec(String taskId, List<String> command, Duration timeout)
+      throws RuntimeRejection, IOException, InterruptedException {
+    return machine(taskId).guest(clock).exec(command, timeout);
+  }
+
+  @Override
+  public UserCommand exec(ExecRun run) throws RuntimeRejection, IOException {
+    return machine(run.getTarget()).guest(clock).exec(run.getConfig());
+  }
+
+  @Override
+  public UserCommand console(String taskId, Console console) throws RuntimeRejection, IOException {
+    return machine(taskId).guest(clock).console(console);
   }
 
   @Override

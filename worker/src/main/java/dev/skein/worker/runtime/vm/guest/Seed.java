@@ -11,6 +11,7 @@ import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -35,6 +36,14 @@ public record Seed(
     List<GuestCard> cards) {
   /// The type and the data of a public key, among its options and its comment.
   private static final Pattern KEY = Pattern.compile("[\\w@.-]+ +AAAA[A-Za-z0-9+/=]+");
+
+  /// The seed of a task that starts.
+  public static Seed of(TaskSpec task, Provisions given) {
+    var options = Objects.requireNonNull(task.container(), "a machine has an image");
+    var cards = given.network() == null ? List.<GuestCard>of() : given.network().cards();
+    return new Seed(
+        task.id(), options.spec(), options.vm(), task.with(given).env(), given.binds(), cards);
+  }
 
   /// The disk's content. The same input gives the same bytes.
   public byte[] image() throws IOException, RuntimeRejection {

@@ -75,6 +75,30 @@ services:
     network_mode: host
     healthcheck: {test: pg_isready}
     deploy: {mode: global}
+  erp:
+    image: legacy:1
+    stop_grace_period: 10s
+    x-skein:
+      vm:
+        cpus: 2
+        memory: 4g
+        firmware: uefi
+        disk_bus: scsi
+        network_card: e1000
+        machine_type: pc-q35-7.2
+        cpu_model: Nehalem
+        ssh_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA ann]
+        user_data: "#!/bin/sh\necho $$HOME\n"
+        keep_disk: root
+        disks: [{source: foreign, size: 1g, name: archive, read_only: true}]
+        pci_devices: ["0000:01:00.0"]
+        qemu_args: [-rtc, base=localtime]
+  plain:
+    image: legacy:1
+    x-skein: {vm: {}}
+  system:
+    image: debian:12
+    x-skein: {system: true}
   migrate:
     image: tools:1
   nightly:
@@ -88,6 +112,7 @@ networks:
 volumes:
   data: {labels: {backup: daily}, driver_opts: {type: tmpfs, device: tmpfs}}
   slots: {name: "slot-{{.Task.Slot}}"}
+  root: {}
   foreign: {external: true}
 secrets:
   key: {file: site/index.html}

@@ -86,7 +86,7 @@ public final class VmValues {
 
   /// The name of a disk that is given none: its volume's, without placeholders.
   public static String diskName(String volume) {
-    String name = volume.replaceAll("[-_.]?\\{\\{.*?}}", "").replaceFirst("^[-_.]+", "");
+    String name = volume.replaceAll("[-_.]?\\{\\{[^{}]*+}}", "").replaceFirst("^[-_.]+", "");
     return name.substring(0, Math.min(name.length(), Vms.DISK_NAME_CHARACTERS));
   }
 

@@ -176,12 +176,14 @@ final class VmRules {
     var options = mount.getVolumeOptions();
     var isKept = target.equals(Vms.KEPT_TARGET);
     if (mount.getType() != MountType.MOUNT_TYPE_VOLUME
-        || mount.getSource().isEmpty()
         || !(isKept || target.startsWith(Vms.DISK_TARGET))) {
       throw invalid(
           "a virtual machine can't have the %s mount at '%s': it has disks in named volumes"
               + " (--keep-disk, --disk), and gets files as configs and secrets",
           Vms.name(Mounts.type(mount)), target);
+    }
+    if (mount.getSource().isEmpty()) {
+      throw invalid("the disk needs a volume: name it as the source");
     }
     if (!isKept && !DISK.matcher(target).matches()) {
       throw invalid(

@@ -196,6 +196,8 @@ class DeployerTest extends StackWorld {
           privileges { seccomp { mode: 'unconfined' } }                | SeccompOptions.mode to unconfined
           privileges { app_armor { mode: 'disabled' } }                | AppArmorOptions.mode to disabled
           } runtime: 'process' placement {                             | TaskSpec.runtime to process
+          } runtime: 'vm' vm { arguments: '-S'                         | VmSpec.arguments
+          } runtime: 'vm' vm { pci_devices: '0000:01:00.0'             | VmSpec.pci_devices
           } networks { target: 'host'                                  | the network to host
           } resources { reservations { generic_resources { } }         | Resources.generic_resources
           """)

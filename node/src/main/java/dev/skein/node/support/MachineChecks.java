@@ -165,8 +165,8 @@ final class MachineChecks {
     if (capability.getAvailable()) {
       return ok(check, reason.isEmpty() ? "available" : reason);
     }
-    if (check.equals("rsync") || check.equals("restic")) {
-      // The node may never need them. A backup that fails for their lack is a finding of its own.
+    if (check.equals("rsync") || check.equals("restic") || check.equals(RuntimeKind.VM.id())) {
+      // The node may never need them. A backup or a task that lacks them is a finding of its own.
       return skipped(check, reason);
     }
     if (isContainerd && hasContainers) {

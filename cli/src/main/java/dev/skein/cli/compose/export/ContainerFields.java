@@ -1,7 +1,6 @@
 package dev.skein.cli.compose.export;
 
 import com.google.gson.JsonNull;
-import dev.skein.model.Defaults;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -16,7 +15,6 @@ final class ContainerFields {
     if (!entrypoint.isEmpty()) {
       service.set("entrypoint", entrypoint.equals(List.of("")) ? List.of() : entrypoint);
     }
-    container.without("StopGracePeriod", Defaults.STOP_GRACE_PERIOD.toNanos());
     container.without("Isolation", "default");
     var dns = container.at("DNSConfig");
     service

@@ -8,6 +8,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.read.ProjectPrinter;
 import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.Defaults;
 import dev.skein.model.RouteText;
 import dev.skein.model.RuntimeKind;
 import dev.skein.proto.v1.Dependency;
@@ -133,7 +134,8 @@ public final class Export {
     var service = new Block();
     var own = new Block();
     var image = container.text("Image");
-    var runtime = task.without("Runtime", RuntimeKind.DEFAULT.id()).text("Runtime");
+    var implied = task.has("VM") ? RuntimeKind.VM : RuntimeKind.DEFAULT;
+    var runtime = task.without("Runtime", implied.id()).text("Runtime");
     // With the key `runtime`, a service is in no default network.
     var byImage =
         !task.each("Networks").isEmpty() && TemplateRuntime.ofImage(image).id().equals(runtime);
@@ -141,6 +143,8 @@ public final class Export {
     service.put("image", own.isEmpty() ? image : "");
     if (task.has("VM")) {
       own.set("vm", VmFields.of(task, declared));
+    } else {
+      container.without("StopGracePeriod", Defaults.STOP_GRACE_PERIOD.toNanos());
     }
     own.put("system", container.take("System"));
     var checked = container.at("Healthcheck").has("Test");

@@ -178,7 +178,11 @@ class ConversionTest {
           x-skein: {autoscale: {max: many}}       | .x-skein.autoscale.max: must be a whole number
           x-skein: {autoscale: {target_cpu: 1}}   | : autoscale: max is missing
           x-skein: {ports: [{target: 1}]}         | .x-skein.ports[0]: the service has no such port
-          x-skein: {runtime: vm}                  | .x-skein.runtime: invalid value 'vm': use process, container
+          x-skein: {runtime: xen}                 | .x-skein.runtime: invalid value 'xen': use process, container, vm
+          x-skein: {vm: {cpu: 1}}                 | .x-skein.vm.cpu: unknown key: use cpus, memory
+          x-skein: {vm: {memory: 4096}}           | .x-skein.vm.memory: invalid memory of 4096 bytes
+          x-skein: {vm: {ssh_keys: [no.pub]}}     | .x-skein.vm.ssh_keys[0]:
+          x-skein: {vm: {disks: [{size: 1g}]}}    | .x-skein.vm.disks[0]: the disk needs a volume
           x-skein: {schedule: never}              | :
           """)
   void aMistakeHasOneErrorWithItsPlace(String keys, String error) throws IOException {

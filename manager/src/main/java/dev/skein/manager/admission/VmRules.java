@@ -126,6 +126,12 @@ final class VmRules {
     if (!name.matches("|[A-Za-z0-9][\\w.-]{0,63}")) {
       throw invalid("invalid %s '%s': use one of QEMU's names, without options", what, name);
     }
+    if (Set.of("q35", "pc", "host", "max").contains(name)) {
+      throw invalid(
+          "the %s %s differs from node to node: leave it out, or use a name that \"skein node"
+              + " inspect\" lists",
+          what, name);
+    }
   }
 
   private static void checkCloudInit(VmSpec vm) throws Rejection {

@@ -37,8 +37,10 @@ class VmRulesTest {
 
   private static ServiceSpec.Builder machine(String image, String container, String task)
       throws Exception {
-    var text = "name: 'erp' task_template {runtime: 'vm' container_spec {image: '%s' %s} %s}";
-    return TextFormat.parse(text.formatted(image, container, task), ServiceSpec.class).toBuilder();
+    var text =
+        "name: 'erp' task_template {runtime: 'vm' container_spec {image: '%s' %s} %s}"
+            .formatted(image, container, task);
+    return TextFormat.parse(text, ServiceSpec.class).toBuilder();
   }
 
   private List<String> admit(Mutation mutation) throws Rejection {
@@ -111,6 +113,7 @@ class VmRulesTest {
           "" | vm {cpus: 256}                      | 1 to 255
           "" | vm {memory_bytes: 4096}             | write a unit
           "" | vm {machine_type: 'q35,accel=kvm'}  | without options
+          "" | vm {cpu_model: 'host'}              | differs from node to node
           "" | vm {pci_devices: '01:00.0'}         | lspci -D
           "" | vm {ssh_keys: 'BEGIN PRIVATE KEY'}  | SSH key 1 is no public key
           "" | resources {limits {memory_bytes: 600000000}} | its guest has 512 MiB

@@ -1,7 +1,6 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
-import dev.skein.cli.format.Json;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Quantity;
 import dev.skein.model.TextFile;
@@ -79,7 +78,7 @@ public final class VmValues {
   public static JsonObject disk(String text) {
     JsonObject mount = mount(text, List.of("source", "size", "name", "readonly"));
     if (!mount.has("Target")) {
-      mount.addProperty("Target", Vms.DISK_TARGET + diskName(Json.text(mount, "Source")));
+      mount.addProperty("Target", Vms.DISK_TARGET + diskName(mount.get("Source").getAsString()));
     }
     return mount;
   }
@@ -100,7 +99,11 @@ public final class VmValues {
       String key = LetterCase.lower(pair.key());
       switch (keys.contains(key) ? key : "") {
         case "source" -> mount.addProperty("Source", pair.value());
-        case "size" -> Json.set(mount, "VolumeOptions.DiskBytes", Quantity.bytes(pair.value()));
+        case "size" -> {
+          JsonObject options = new JsonObject();
+          options.addProperty("DiskBytes", Quantity.bytes(pair.value()));
+          mount.add("VolumeOptions", options);
+        }
         case "name" -> mount.addProperty("Target", Vms.DISK_TARGET + pair.value());
         case "readonly" -> mount.addProperty("ReadOnly", MountOption.isOn(key, pair.value()));
         default ->
@@ -108,7 +111,7 @@ public final class VmValues {
                 "unknown key '" + key + "': use " + String.join(", ", keys));
       }
     }
-    if (Json.text(mount, "Source").isEmpty()) {
+    if (!mount.has("Source")) {
       throw new IllegalArgumentException("name the volume, as in source=data,size=10g");
     }
     return mount;

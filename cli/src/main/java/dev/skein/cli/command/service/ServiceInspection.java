@@ -58,7 +58,7 @@ final class ServiceInspection {
     rollout("UpdateConfig", Json.object(service, "Spec.UpdateConfig"), sheet);
     rollout("RollbackConfig", Json.object(service, "Spec.RollbackConfig"), sheet);
     container(Json.object(service, "Spec.TaskTemplate"), sheet);
-    VmSheet.show(Json.object(service, "Spec.TaskTemplate.VM"), sheet);
+    VmSheet.show(Json.object(service, "Spec.TaskTemplate"), sheet);
     sheet.map("Shipped From", service, "Spec.ShippedFrom");
     FileFlags.show(Json.object(service, "Spec"), sheet);
     resources(Json.object(service, "Spec.TaskTemplate.Resources"), sheet);

@@ -47,7 +47,7 @@ final class ServiceSpecEdit {
     copy("restart-backoff", "TaskTemplate.RestartPolicy.MaxDelay");
     HealthFlags.apply(spec, arguments);
     ContainerFlags.apply(spec, arguments);
-    VmFlags.apply(spec, arguments);
+    VmFlags.apply(Json.object(spec, "TaskTemplate"), arguments);
     ScheduleFlags.apply(spec, arguments);
     VolumeBackupFlags.apply(spec, arguments);
     PlacementFlags.apply(spec, arguments);

@@ -1,7 +1,5 @@
 package dev.skein.cli.command.service;
 
-import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
-
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -24,8 +22,6 @@ import java.util.stream.Stream;
 
 /// The options that only virtual machines have, and their effect on a spec.
 final class VmFlags {
-  private static final String VM = "TaskTemplate.VM.";
-
   /// Leaves a setting to the image, or else to its default.
   private static final String AUTO = "auto";
 
@@ -110,36 +106,37 @@ final class VmFlags {
     return flags;
   }
 
-  /// Applies the given options.
-  static void apply(JsonObject spec, Arguments arguments) {
-    if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")) != RuntimeKind.VM) {
+  /// Applies the given options to a task template.
+  static void apply(JsonObject template, Arguments arguments) {
+    if (TemplateRuntime.of(template) != RuntimeKind.VM) {
       Stream.concat(create().stream(), update().stream())
           .map(Flag::name)
           .filter(arguments::has)
           .forEach(VmFlags::refuse);
       return;
     }
-    arguments.copy("cpus", spec, VM + "CPUs");
-    arguments.copy("memory", spec, VM + "MemoryBytes");
-    arguments.copy("firmware", spec, VM + "Firmware");
-    arguments.copy("disk-bus", spec, VM + "DiskBus");
-    arguments.copy("network-card", spec, VM + "NetworkCard");
-    arguments.copy("machine-type", spec, VM + "MachineType");
-    arguments.copy("cpu-model", spec, VM + "CPUModel");
-    Json.make(spec, "TaskTemplate.VM").asMap().values().removeIf(Json.of(AUTO)::equals);
+    JsonObject vm = template.get("VM") instanceof JsonObject present ? present : new JsonObject();
+    template.add("VM", vm);
+    arguments.copy("cpus", vm, "CPUs");
+    arguments.copy("memory", vm, "MemoryBytes");
+    arguments.copy("firmware", vm, "Firmware");
+    arguments.copy("disk-bus", vm, "DiskBus");
+    arguments.copy("network-card", vm, "NetworkCard");
+    arguments.copy("machine-type", vm, "MachineType");
+    arguments.copy("cpu-model", vm, "CPUModel");
+    vm.asMap().values().removeIf(Json.of(AUTO)::equals);
     if (arguments.has("qemu-arg")) {
       List<String> words = arguments.texts("qemu-arg");
-      Json.set(spec, VM + "Arguments", words.equals(List.of("")) ? List.of() : words);
+      vm.add("Arguments", Json.strings(words.equals(List.of("")) ? List.of() : words));
     }
-    List<String> devices = Json.texts(spec, VM + "PCIDevices");
-    arguments.remove("pci-device-rm", devices::remove);
-    devices.addAll(added(arguments, "pci-device", String.class));
-    Json.set(spec, VM + "PCIDevices", devices.stream().distinct().toList());
-    disks(spec, arguments);
+    List<JsonElement> devices = list(vm, "PCIDevices");
+    arguments.remove("pci-device-rm", gone -> devices.remove(Json.of(gone)));
+    addNew(devices, added(arguments, "pci-device"));
+    disks(list(template.getAsJsonObject("ContainerSpec"), "Mounts"), arguments);
     try {
-      keys(spec, arguments);
+      keys(list(vm, "SSHKeys"), arguments);
       for (String file : arguments.texts("user-data")) {
-        Json.set(spec, VM + "UserData", file.isEmpty() ? "" : VmValues.userData(Path.of(file)));
+        vm.addProperty("UserData", file.isEmpty() ? "" : VmValues.userData(Path.of(file)));
       }
     } catch (IOException e) {
       throw new UsageException(Failures.message(e));
@@ -153,27 +150,34 @@ final class VmFlags {
             .formatted(flag, other == null ? "" : "; containers have " + other));
   }
 
-  private static <T> List<T> added(Arguments arguments, String flag, Class<T> type) {
-    return arguments.all(arguments.has(flag) ? flag : flag + "-add", type);
+  /// A list whose changes reach its parent.
+  private static List<JsonElement> list(JsonObject parent, String name) {
+    JsonArray array = parent.get(name) instanceof JsonArray present ? present : new JsonArray();
+    parent.add(name, array);
+    return array.asList();
   }
 
-  private static void keys(JsonObject spec, Arguments arguments) throws IOException {
-    List<String> keys = Json.texts(spec, VM + "SSHKeys");
+  private static List<String> added(Arguments arguments, String flag) {
+    return arguments.texts(arguments.has(flag) ? flag : flag + "-add");
+  }
+
+  private static void addNew(List<JsonElement> list, List<String> texts) {
+    texts.stream().map(Json::of).filter(text -> !list.contains(text)).forEach(list::add);
+  }
+
+  private static void keys(List<JsonElement> keys, Arguments arguments) throws IOException {
     for (String gone : arguments.texts("ssh-key-rm")) {
-      if (!keys.removeIf(key -> key.endsWith(" " + gone))
-          && !keys.removeAll(VmValues.sshKeys(gone, Path.of("")))) {
+      if (!keys.removeIf(key -> key.getAsString().endsWith(" " + gone))
+          && !keys.removeAll(Json.strings(VmValues.sshKeys(gone, Path.of(""))).asList())) {
         arguments.warn("--ssh-key-rm removes nothing: the service has no key of " + gone);
       }
     }
-    for (String file : added(arguments, "ssh-key", String.class)) {
-      keys.addAll(VmValues.sshKeys(file, Path.of("")));
+    for (String file : added(arguments, "ssh-key")) {
+      addNew(keys, VmValues.sshKeys(file, Path.of("")));
     }
-    Json.set(spec, VM + "SSHKeys", keys.stream().distinct().toList());
   }
 
-  private static void disks(JsonObject spec, Arguments arguments) {
-    JsonArray array = Json.array(spec, CONTAINER + "Mounts");
-    List<JsonElement> mounts = array.asList();
+  private static void disks(List<JsonElement> mounts, Arguments arguments) {
     if (arguments.is("keep-disk-rm")
         && !mounts.removeIf(mount -> target(mount).equals(Vms.KEPT_TARGET))) {
       arguments.warn("--keep-disk-rm removes nothing: the service has no kept disk");
@@ -185,7 +189,7 @@ final class VmFlags {
                 mount ->
                     target(mount).equals(Vms.DISK_TARGET + gone)
                         || (target(mount).startsWith(Vms.DISK_TARGET)
-                            && Json.text(mount, "Source").equals(gone))));
+                            && Json.of(gone).equals(mount.getAsJsonObject().get("Source")))));
     mounts.addAll(arguments.all("disk", JsonObject.class));
     for (String flag : List.of("keep-disk", "disk-add")) {
       for (JsonObject disk : arguments.all(flag, JsonObject.class)) {
@@ -197,10 +201,9 @@ final class VmFlags {
         }
       }
     }
-    Json.set(spec, CONTAINER + "Mounts", array);
   }
 
   private static String target(JsonElement mount) {
-    return Json.text(mount, "Target");
+    return mount.getAsJsonObject().get("Target").getAsString();
   }
 }

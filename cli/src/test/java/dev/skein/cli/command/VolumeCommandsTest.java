@@ -57,6 +57,29 @@ class VolumeCommandsTest {
   }
 
   @Test
+  void aMigrationEndsWithItsPause() throws IOException {
+    var job =
+        """
+        {"Jobs": [{"Source": "w1", "Target": "w2", "Task": "erp.1", "Job": {"ID": "j1",
+          "Type": "migration", "SourceNodeID": "n1", "TargetNodeID": "n2", "Phase": "%s",
+          "Pause": 120000000}}]}
+        """;
+    try (var skein =
+        moving(Answer.json(200, job.formatted("done")))
+            .on(
+                "POST /skein/v1/tasks/erp/migrate",
+                () -> Answer.json(200, job.formatted("copying")))) {
+      assertThat(skein.run(words("task migrate erp --dry-run")).out())
+          .isEqualTo("Would migrate erp.1 from w1 to w2.\n");
+      assertThat(skein.run(words("task migrate erp")).out().lines())
+          .containsExactly(
+              "erp.1: copying",
+              "Migrated erp.1 from w1 to w2.",
+              "The guest was paused for 120 ms.");
+    }
+  }
+
+  @Test
   void aMoveIsFollowedThroughAChangeOfLeaderUntilItsTasksRun() throws IOException {
     try (var skein =
         moving(

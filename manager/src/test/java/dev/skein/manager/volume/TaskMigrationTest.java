@@ -1,6 +1,7 @@
 package dev.skein.manager.volume;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.fact.Migrations;
@@ -8,6 +9,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.volume.MachineWorld;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VmSupport;
@@ -50,6 +52,20 @@ class TaskMigrationTest {
     assertThat(migrate(task, true)).singleElement().asString().contains("has to stop");
     assertThat(lab.job().getType()).isEqualTo(VolumeJobType.VOLUME_JOB_TYPE_MOVE);
     assertThat(lab.job().getVolumesList()).containsExactly("disk");
+  }
+
+  @Test
+  void aKeptDiskGoesToNoNodeThatCouldNotStartIt() {
+    var spec = MachineWorld.machine("erp", "disk");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setTarget("/");
+    var task = lab.start(spec);
+    lab.join("a", VmSupport.Builder::clearCpuModels);
+    List.of("z", "a").forEach(lab::installRsync);
+
+    assertThatThrownBy(() -> migrate(task, true)).hasMessageContaining("no other node can take");
+    lab.join("a", vm -> vm.setAccelerator(Accelerator.ACCELERATOR_EMULATION));
+    lab.installRsync("a");
+    assertThatCode(() -> migrate(task, true)).doesNotThrowAnyException();
   }
 
   @Test

@@ -16,6 +16,8 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.VmSpec;
+import dev.skein.proto.v1.VmSupport;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.util.List;
@@ -130,14 +132,9 @@ public final class MigrationRules {
       return "its accelerator is %s, and the machine's is %s"
           .formatted(Vms.name(has.getAccelerator()), Vms.name(machine.getAccelerator()));
     }
-    if (List.of("host", "max").contains(hardware.getCpuModel())) {
-      return "the CPU model %s differs from node to node".formatted(hardware.getCpuModel());
-    }
-    if (!has.getCpuModelsList().contains(hardware.getCpuModel())) {
-      return "it lacks the CPU model " + hardware.getCpuModel();
-    }
-    if (!has.getMachineTypesList().contains(hardware.getMachineType())) {
-      return "its QEMU lacks the machine type " + hardware.getMachineType();
+    var lack = lack(has, hardware);
+    if (lack != null) {
+      return lack;
     }
     var source = state.node(task.getNodeId());
     var version = source == null ? "" : source.getDescription().getVm().getQemuVersion();
@@ -149,6 +146,31 @@ public final class MigrationRules {
     }
     var violated = revisions(state, task).requirementsOf(task).violated(node);
     return violated.isEmpty() ? null : "the constraint '%s' does not hold".formatted(violated);
+  }
+
+  /// Why one of the tasks could not even restart on the node with its kept disk; null if all could.
+  public static @Nullable String pinned(ClusterState state, List<Task> tasks, Node node) {
+    for (var task : tasks) {
+      var status = task.getStatus();
+      var lack =
+          status.hasVm() ? lack(node.getDescription().getVm(), status.getVm().getHardware()) : null;
+      if (lack != null
+          && revisions(state, task).of(task).getTask().getContainerSpec().getMountsList().stream()
+              .anyMatch(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))) {
+        return "%s, which the kept disk of %s pins: first give the service a --cpu-model and a --machine-type that both nodes have"
+            .formatted(lack, Migrations.name(state, task.getId()));
+      }
+    }
+    return null;
+  }
+
+  private static @Nullable String lack(VmSupport has, VmSpec hardware) {
+    if (!has.getCpuModelsList().contains(hardware.getCpuModel())) {
+      return "it lacks the CPU model " + hardware.getCpuModel();
+    }
+    return has.getMachineTypesList().contains(hardware.getMachineType())
+        ? null
+        : "its QEMU lacks the machine type " + hardware.getMachineType();
   }
 
   /// Orders QEMU's versions. Those that differ in the third number migrate both ways.

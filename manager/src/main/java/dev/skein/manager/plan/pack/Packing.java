@@ -221,7 +221,10 @@ final class Packing {
         return objection;
       }
     }
-    var misfit = item.isLive ? MigrationRules.misfit(state, item.tasks.getFirst(), to.node) : null;
+    var misfit =
+        item.isLive
+            ? MigrationRules.misfit(state, item.tasks.getFirst(), to.node)
+            : MigrationRules.pinned(state, item.tasks, to.node);
     var type = item.isLive ? Migrations.TYPE : VolumeJobType.VOLUME_JOB_TYPE_MOVE;
     return misfit != null || item.group == null ? misfit : objection(item.group, to, type);
   }

@@ -101,6 +101,8 @@ public final class VolumeTargets {
     var refusal = group.volumes().isEmpty() ? null : lack(node, type);
     if (type == Migrations.TYPE) {
       refusal = misfit(group.tasks().getFirst(), node);
+    } else if (refusal == null) {
+      refusal = MigrationRules.pinned(state, group.tasks(), node);
     }
     if (refusal == null) {
       refusal = collision(group, node);

@@ -13,6 +13,7 @@ import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.copy.RsyncCopier;
 import dev.skein.worker.restic.ResticBackups;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.site.Migrator;
 import dev.skein.worker.site.SiteAnswers;
 import dev.skein.worker.site.Sweeper;
 import dev.skein.worker.site.VolumeSite;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,16 +46,22 @@ final class NodeVolumes implements AutoCloseable {
   private volatile @Nullable Agent agent;
 
   NodeVolumes(
-      WorkerConfig config, Transfers transfers, ContainerRuntime containers, LeaderCalls leader)
+      WorkerConfig config,
+      Transfers transfers,
+      Runtimes runtimes,
+      Migrator migrator,
+      LeaderCalls leader)
       throws IOException {
     this.leader = leader;
+    var containers = runtimes.containers();
     store = containers.volumes();
     guard = store.guard();
     var parts =
         new VolumeSite.Parts(
             config.nodeId(),
-            shelf(config, containers),
+            shelf(config, containers, runtimes.machines()::runs),
             new RsyncCopier(transfers, config.directory()),
+            migrator,
             new ResticBackups(containers, config.directory().resolve("restic"), config.clock()),
             this::send,
             config.clock(),
@@ -62,18 +70,20 @@ final class NodeVolumes implements AutoCloseable {
     questions = new SiteAnswers(site, parts);
   }
 
-  private static VolumeShelf shelf(WorkerConfig config, ContainerRuntime containers)
+  private static VolumeShelf shelf(
+      WorkerConfig config, ContainerRuntime containers, Predicate<String> machines)
       throws IOException {
     return new VolumeShelf(
         containers.volumes(),
-        id -> containers.access().find(id).filter(run -> !run.exit().isDone()).isPresent(),
+        machines.or(
+            id -> containers.access().find(id).filter(run -> !run.exit().isDone()).isPresent()),
         ProcFs.bootId(),
         config.clock());
   }
 
   /// Deletes the expired and the incomplete copies of a node outside a swarm.
   static Sweeper sweepAlone(WorkerConfig config, ContainerRuntime containers) throws IOException {
-    var spares = shelf(config, containers).spares();
+    var spares = shelf(config, containers, _ -> false).spares();
     var sweeper = new Sweeper(spares, config.clock(), _ -> true);
     sweeper.wake();
     return sweeper;

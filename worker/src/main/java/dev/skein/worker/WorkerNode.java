@@ -34,6 +34,7 @@ import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ImageService;
 import dev.skein.worker.runtime.container.PackedImages;
+import dev.skein.worker.runtime.vm.migrate.QemuMigrator;
 import dev.skein.worker.stats.RouteMetrics;
 import dev.skein.worker.stats.StatsSampler;
 import dev.skein.worker.stats.UsageMetrics;
@@ -88,6 +89,7 @@ public final class WorkerNode implements AutoCloseable {
   private final ImageService images;
   private final Transfers transfers;
   private final NodeVolumes volumes;
+  private final QemuMigrator migrator;
   private final NodeEngine engine;
   private final CompletableFuture<Agent> agent = new CompletableFuture<>();
   private final Thread takeover;
@@ -117,7 +119,6 @@ public final class WorkerNode implements AutoCloseable {
     var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
     transfers = new Transfers(transfer, config.directory(), leader);
     runtimes.containers().useTransfers(transfers);
-    volumes = new NodeVolumes(config, transfers, runtimes.containers(), leader);
     formerNodeIds =
         VolumeOwners.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
@@ -134,6 +135,18 @@ public final class WorkerNode implements AutoCloseable {
             new HostTaskNetwork(
                 config.address(), config.everyAddress(), config.random(), this::isMeshPort),
             config.nanoTime());
+    migrator =
+        new QemuMigrator(
+            new QemuMigrator.Parts(
+                runtimes.machines(),
+                networks,
+                transfers,
+                config.hostname(),
+                config.clock(),
+                id -> agent.join().task(id) != null,
+                this::isConnected),
+            config.directory().resolve("migrations"));
+    volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     mesh = NodeMesh.open(config, networks, blocking);
     routing = new NodeRouting(mesh::route, routingStore);
     describer =
@@ -229,10 +242,12 @@ public final class WorkerNode implements AutoCloseable {
               connector,
               runtimes.byName(),
               networks,
+              migrator,
               driver.andThen(routing::tableChanged),
               FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);
+      migrator.recover();
       networks.start();
       agent.complete(made);
       engine.attach(made);
@@ -474,6 +489,7 @@ public final class WorkerNode implements AutoCloseable {
     closed = true;
     local.close();
     volumes.close();
+    migrator.close();
     transfers.close();
     engine.close();
     LockSupport.unpark(watcher);

@@ -202,6 +202,7 @@ final class SimulatedSite {
         }
         case DISCARD -> disk.staged.remove(id);
         case BACK_UP, TIDY -> {}
+        default -> throw new IllegalStateException("the simulator has no machine for " + step);
       }
     }
     return isTaken;

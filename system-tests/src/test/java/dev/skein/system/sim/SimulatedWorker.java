@@ -418,6 +418,7 @@ final class SimulatedWorker {
           time.after(chance.millis(200, 8_000), () -> failProcess(taskId, 0));
         }
       }
+      case TAKE_OVER -> throw new IllegalStateException("the simulator has no machines");
       case PROBE -> {
         var process = processes.get(taskId);
         var passed = process != null && process.probe(time.now(), chance);

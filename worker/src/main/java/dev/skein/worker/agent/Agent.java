@@ -8,6 +8,7 @@ import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.worker.agent.effect.Migrations;
 import dev.skein.worker.agent.effect.Prober;
 import dev.skein.worker.agent.effect.TaskRunner;
 import dev.skein.worker.agent.log.LogPublisher;
@@ -92,6 +93,7 @@ public final class Agent implements AutoCloseable {
       ManagerConnector connector,
       Map<String, TaskRuntime> runtimes,
       TaskNetwork network,
+      Migrations migrations,
       Consumer<List<MeshService>> mesh,
       Journal journal,
       NodeDescription description,
@@ -114,6 +116,7 @@ public final class Agent implements AutoCloseable {
             blocking,
             new Prober(config.addr(), network::ownNetwork, config.nanoTime()),
             files,
+            migrations,
             TaskRunner.Timeouts.DEFAULT,
             this::taskEvent);
     logs = new LogPublisher(tasks::get, runner::runtimeOf, blocking);

@@ -30,24 +30,33 @@ public final class Packer {
 
   private final TarArchiveOutputStream tar;
   private final Object rootKey;
+  private final Set<String> omitted;
 
   /// The first name of each file that has several.
   private final Map<Object, String> linked = new HashMap<>();
 
-  private Packer(TarArchiveOutputStream tar, Object rootKey) {
+  private Packer(TarArchiveOutputStream tar, Object rootKey, Set<String> omitted) {
+    this.omitted = omitted;
     this.tar = tar;
     this.rootKey = rootKey;
   }
 
   /// Leaves the stream open, and the archive without its end after a failure.
   public static void pack(ConfinedTree tree, String path, OutputStream out) throws IOException {
+    pack(tree, path, Set.of(), out);
+  }
+
+  /// Leaves out the entries with the `omitted` names.
+  public static void pack(ConfinedTree tree, String path, Set<String> omitted, OutputStream out)
+      throws IOException {
     var buffered = new BufferedOutputStream(out, BUFFER_BYTES);
     var tar = new TarArchiveOutputStream(buffered, StandardCharsets.UTF_8.name());
     tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
     tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
     try (var file = tree.open(path)) {
       var name = ConfinedTree.baseName(path);
-      new Packer(tar, tree.root().stat().key()).add(file, name.equals("/") ? "" : name, 0, true);
+      new Packer(tar, tree.root().stat().key(), omitted)
+          .add(file, name.equals("/") ? "" : name, 0, true);
     }
     tar.finish();
     buffered.flush();
@@ -56,7 +65,7 @@ public final class Packer {
   private void add(PinnedFile file, String name, int depth, boolean withContent)
       throws IOException {
     var stat = file.stat();
-    if (stat.type() == PinnedFile.Type.SOCKET) {
+    if (stat.type() == PinnedFile.Type.SOCKET || omitted.contains(name)) {
       return;
     }
     var entry = entry(file, stat, name);

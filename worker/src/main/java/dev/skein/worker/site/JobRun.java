@@ -1,5 +1,6 @@
 package dev.skein.worker.site;
 
+import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
@@ -28,6 +29,7 @@ final class JobRun {
   private final VolumeSite site;
   private final VolumeSite.Parts parts;
   private final VolumeShelf shelf;
+  private final Migrator migrator;
   private volatile VolumeOrder order;
   private volatile boolean working;
   private volatile boolean dismissed = true;
@@ -44,6 +46,7 @@ final class JobRun {
     this.parts = parts;
     this.order = order;
     shelf = parts.shelf();
+    migrator = parts.migrator();
   }
 
   VolumeJob job() {
@@ -199,7 +202,11 @@ final class JobRun {
       }
       case SERVE -> {
         if (serving == null) {
-          serving = parts.copier().serve(order, shelf.store().directory());
+          var volumes = shelf.store().directory();
+          serving =
+              Step.migrates(job)
+                  ? migrator.serve(order, volumes)
+                  : parts.copier().serve(order, volumes);
         }
         result.setPort(serving.port());
       }
@@ -219,6 +226,24 @@ final class JobRun {
       case UNSEAL -> shelf.unseal(job);
       case TIDY -> result.mergeFrom(parts.backups().tidy(orderOf(job), p -> show(job, p)));
       case DISCARD -> shelf.discard(job);
+      case MIRROR -> {
+        var port = result.getPort();
+        migrator.mirror(job, progress -> show(job, progress, port));
+      }
+      case HAND_OVER -> migrator.handOver(job, progress -> show(job, progress));
+      case LEAVE -> migrator.leave(job);
+      case RECEIVE -> {
+        while (order.getSourcePort() == 0) {
+          pause(POLL);
+        }
+        migrator.receive(orderOf(job), shelf.staging(job), progress -> show(job, progress));
+      }
+      case SYNC -> shelf.sync(job);
+      case AWAIT_GUEST -> result.addAllTaskPorts(migrator.awaitGuest(job));
+      case MARK -> shelf.markComplete(job);
+      case CONTINUE -> migrator.continueGuest(job);
+      case MOVE_IN -> result.setPause(Times.proto(migrator.moveIn(job)));
+      case UNDO -> migrator.undo(job);
     }
   }
 
@@ -236,7 +261,11 @@ final class JobRun {
     shelf.seal(job);
     for (var name : job.getVolumesList()) {
       requireNoOneOff(job, name);
-      while (shelf.isSealed(name, job) && !shelf.running(name).isEmpty()) {
+      while (shelf.isSealed(name, job)
+          && !shelf.running(name).stream().allMatch(job.getTaskId()::equals)) {
+        if (Step.migrates(job)) {
+          throw new IOException("another task runs with volume " + name);
+        }
         say(job, "waiting for the containers of volume " + name + " to stop");
         pause(POLL);
       }
@@ -308,13 +337,17 @@ final class JobRun {
   }
 
   /// Any thread may call this.
-  private synchronized void show(VolumeJob job, VolumeProgress progress) {
+  private void show(VolumeJob job, VolumeProgress progress) {
+    show(job, progress, 0);
+  }
+
+  private synchronized void show(VolumeJob job, VolumeProgress progress, int port) {
     var shown = report == null ? null : report.getProgress();
     if (shown == null
         || !shown.getActivity().equals(progress.getActivity())
         || (!shown.equals(progress)
             && parts.clock().millis() - reportedAt > REPORT_PERIOD.toMillis())) {
-      send(job, VolumeReport.newBuilder().setProgress(progress));
+      send(job, VolumeReport.newBuilder().setProgress(progress).setPort(port));
     }
   }
 

@@ -5,7 +5,9 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 
 /// What a node does for a job. Each step can be repeated, so after a restart the node begins the
 /// steps of the job's phase anew. It reports the phase as done after the last one.
@@ -13,9 +15,10 @@ public enum Step {
   /// Fails if a volume can't take part, or another job has sealed it. Only a restore bears a
   /// missing one.
   CHECK,
-  /// Lets the target read the volumes, from now until the job switches or fails.
+  /// Lets the target read the volumes or the machine, from now until the job switches or fails.
   SERVE,
-  /// Seals the volumes that exist, and waits until no container runs with them.
+  /// Seals the volumes that exist, and waits until no container runs with them. A migration fails
+  /// instead.
   SEAL,
   BACK_UP,
   /// Makes the staging directory, which keeps others from creating the volumes. Fails if a name is
@@ -37,11 +40,40 @@ public enum Step {
   /// Applies a backup's retention, which changes nothing on the node.
   TIDY,
   /// Deletes the staging directory.
-  DISCARD;
+  DISCARD,
+  /// Waits until the target's disks follow each write of the guest.
+  MIRROR,
+  /// Sends the memory, pauses the guest, ends the mirrors, and lets the last state go.
+  HAND_OVER,
+  /// Waits until the agent has removed the machine that has left.
+  LEAVE,
+  /// Gets the image and the volumes' files, and starts a machine that waits for the guest.
+  RECEIVE,
+  /// The first part of [#COMPLETE], which takes too long for the guest's pause.
+  SYNC,
+  /// Waits until the machine has the guest's last state, and its disks are flushed.
+  AWAIT_GUEST,
+  /// The rest of [#COMPLETE].
+  MARK,
+  /// Continues the guest, unless the agent has done so.
+  CONTINUE,
+  /// Waits until the agent has the task, and gives it the volumes.
+  MOVE_IN,
+  /// The source continues the guest, and the target removes its machine.
+  UNDO;
+
+  private static final Set<Step> ON_SHELF =
+      EnumSet.of(CHECK, SEAL, RESERVE, SYNC, MARK, RETIRE, PLACE, UNSEAL, DISCARD);
 
   /// A node's steps in the job's present phase, in their order.
   public static List<Step> of(VolumeJob job, String nodeId) {
     var steps = new ArrayList<Step>();
+    if (migrates(job)) {
+      steps.addAll(job.getSourceNodeId().equals(nodeId) ? ofDeparture(job) : List.of());
+      steps.addAll(job.getTargetNodeId().equals(nodeId) ? ofArrival(job) : List.of());
+      steps.removeIf(step -> job.getVolumesCount() == 0 && ON_SHELF.contains(step));
+      return steps;
+    }
     if (job.getSourceNodeId().equals(nodeId)) {
       steps.addAll(
           job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP ? ofBackup(job) : ofSource(job));
@@ -61,6 +93,39 @@ public enum Step {
   static boolean stops(VolumeJob job) {
     return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
         || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;
+  }
+
+  static boolean migrates(VolumeJob job) {
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MIGRATION;
+  }
+
+  /// The seal comes first, because all files but the guest's disks are copied only once.
+  private static List<Step> ofDeparture(VolumeJob job) {
+    return switch (job.getPhase()) {
+      case VOLUME_JOB_PHASE_COPYING -> List.of(CHECK, SEAL, SERVE, MIRROR);
+      case VOLUME_JOB_PHASE_STOPPING -> List.of(SERVE);
+      case VOLUME_JOB_PHASE_FINISHING -> List.of(SERVE, HAND_OVER);
+      case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE -> List.of(LEAVE, RETIRE);
+      case VOLUME_JOB_PHASE_FAILED -> List.of(UNDO, UNSEAL);
+      default -> List.of();
+    };
+  }
+
+  /// In DONE the target was away, and the task may have been replaced. Only its assignment tells.
+  private static List<Step> ofArrival(VolumeJob job) {
+    return switch (job.getPhase()) {
+      case VOLUME_JOB_PHASE_COPYING -> List.of(RESERVE, RECEIVE, SYNC);
+      case VOLUME_JOB_PHASE_FINISHING -> List.of(AWAIT_GUEST, MARK);
+      case VOLUME_JOB_PHASE_SWITCHING ->
+          hasPlaced(job) ? List.of() : List.of(CONTINUE, PLACE, MOVE_IN);
+      case VOLUME_JOB_PHASE_DONE -> hasPlaced(job) ? List.of() : List.of(PLACE, MOVE_IN);
+      case VOLUME_JOB_PHASE_FAILED -> List.of(UNDO, DISCARD);
+      default -> List.of();
+    };
+  }
+
+  private static boolean hasPlaced(VolumeJob job) {
+    return job.getTargetDoneValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
   }
 
   private static List<Step> ofBackup(VolumeJob job) {
@@ -101,9 +166,7 @@ public enum Step {
           moves ? List.of(RESERVE, PULL) : List.of(RESERVE, RESTORE, COMPLETE);
       case VOLUME_JOB_PHASE_FINISHING -> moves ? List.of(RESERVE, PULL, COMPLETE) : List.of();
       case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE ->
-          job.getTargetDoneValue() < VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE
-              ? List.of(PLACE)
-              : List.of();
+          hasPlaced(job) ? List.of() : List.of(PLACE);
       case VOLUME_JOB_PHASE_FAILED -> List.of(DISCARD);
       default -> List.of();
     };

@@ -38,6 +38,7 @@ public final class VolumeSite implements AutoCloseable {
       String nodeId,
       VolumeShelf shelf,
       Copier copier,
+      Migrator migrator,
       Backups backups,
       Consumer<VolumeReport> reports,
       InstantSource clock,
@@ -82,6 +83,7 @@ public final class VolumeSite implements AutoCloseable {
       }
     }
     parts.shelf().store().guard().setJobs(busy);
+    parts.migrator().retain(named);
     for (var order : orders.getOrdersList()) {
       runs.computeIfAbsent(order.getJob().getId(), _ -> new JobRun(this, parts, order))
           .follow(order);

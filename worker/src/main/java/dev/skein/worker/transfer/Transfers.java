@@ -70,6 +70,7 @@ public final class Transfers implements AutoCloseable {
   private volatile @Nullable BlobServer server;
   private volatile VolumeSource volumes =
       (_, _, link) -> link.end("it has no order to send volumes");
+  private volatile VolumeSource machines = volumes;
   private volatile boolean closed;
 
   /// Touches neither the disk nor the network.
@@ -211,6 +212,12 @@ public final class Transfers implements AutoCloseable {
     return listen();
   }
 
+  /// Opens the port for the streams of migrations too, and returns it.
+  public int serveMachines(VolumeSource source) throws IOException {
+    machines = source;
+    return listen();
+  }
+
   /// Calls the source of a move.
   public Link link(Peer source, VolumeRequest request) throws IOException {
     return peers().link(source, request, new Pacer(0, config.nanoTime()));
@@ -295,7 +302,7 @@ public final class Transfers implements AutoCloseable {
 
     @Override
     public void serve(VolumeRequest request, Link link) throws IOException {
-      volumes.serve(nodeId, request, link);
+      (request.getStreamValue() == 0 ? volumes : machines).serve(nodeId, request, link);
     }
 
     private boolean isGranted(BlobRequest request) throws IOException {

@@ -197,6 +197,12 @@ public final class VolumeShelf {
 
   /// Writes the staged volumes to the disk, and marks them as complete.
   public void complete(VolumeJob job) throws IOException {
+    sync(job);
+    markComplete(job);
+  }
+
+  /// Checks the staged volumes, and writes them to the disk.
+  public void sync(VolumeJob job) throws IOException {
     var staging = staging(job);
     each(
         job,
@@ -222,8 +228,12 @@ public final class VolumeShelf {
           disk.write(file, description.toByteArray());
         });
     disk.syncTree(staging);
+  }
+
+  /// Call this only when all that was written since [#sync] is on the disk too.
+  public void markComplete(VolumeJob job) throws IOException {
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(clock.instant()));
-    disk.write(staging.resolve(SpareCopies.KEPT), times.build().toByteArray());
+    disk.write(staging(job).resolve(SpareCopies.KEPT), times.build().toByteArray());
   }
 
   /// Makes volumes of the staged copies. Retires those that the job has sealed in order to replace

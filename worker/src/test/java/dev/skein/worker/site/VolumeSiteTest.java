@@ -13,6 +13,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.InventoryQuestion;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.SnapshotQuestion;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeBackupConfig;
@@ -38,6 +39,7 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -73,6 +75,9 @@ class VolumeSiteTest {
   /// How the next pulls end; "" for success.
   private final BlockingQueue<String> endings = new LinkedBlockingQueue<>();
 
+  /// The steps that were taken with a machine.
+  private final List<Step> taken = new CopyOnWriteArrayList<>();
+
   private final AtomicInteger pulling = new AtomicInteger();
   private final AtomicInteger ports = new AtomicInteger();
   private final AtomicInteger backedUp = new AtomicInteger();
@@ -82,7 +87,52 @@ class VolumeSiteTest {
   private SiteAnswers answers;
   private long index;
 
-  private final class Scripted implements Copier, Backups {
+  private final class Scripted implements Copier, Migrator, Backups {
+    @Override
+    public void mirror(VolumeJob job, Consumer<VolumeProgress> progress) {
+      progress.accept(VolumeProgress.newBuilder().setActivity("copying disks").build());
+      taken.add(Step.MIRROR);
+    }
+
+    @Override
+    public void handOver(VolumeJob job, Consumer<VolumeProgress> progress) {
+      taken.add(Step.HAND_OVER);
+    }
+
+    @Override
+    public void leave(VolumeJob job) {
+      taken.add(Step.LEAVE);
+    }
+
+    @Override
+    public void receive(VolumeOrder order, Path staging, Consumer<VolumeProgress> progress)
+        throws IOException, InterruptedException {
+      pull(order, staging, progress);
+    }
+
+    @Override
+    public List<PortConfig> awaitGuest(VolumeJob job) {
+      return List.of(PortConfig.newBuilder().setTargetPort(80).build());
+    }
+
+    @Override
+    public void continueGuest(VolumeJob job) {
+      taken.add(Step.CONTINUE);
+    }
+
+    @Override
+    public Duration moveIn(VolumeJob job) {
+      return Duration.ofSeconds(1);
+    }
+
+    @Override
+    public void undo(VolumeJob job) {
+      taken.add(Step.UNDO);
+    }
+
+    @Override
+    public void retain(Set<String> jobIds) {}
+
     @Override
     public Serving serve(VolumeOrder order, Path volumes) {
       ports.incrementAndGet();
@@ -146,7 +196,7 @@ class VolumeSiteTest {
     var scripted = new Scripted();
     var parts =
         new VolumeSite.Parts(
-            HERE, shelf, scripted, scripted, reports::add, clock, Duration.ofMillis(700));
+            HERE, shelf, scripted, scripted, scripted, reports::add, clock, Duration.ofMillis(700));
     site = new VolumeSite(parts);
     answers = new SiteAnswers(site, parts);
   }
@@ -247,6 +297,46 @@ class VolumeSiteTest {
     assertThat(store.names()).isEmpty();
     assertThat(result(IN, VOLUME_JOB_PHASE_DONE).getDone()).isTrue();
     assertThat(store.names()).containsExactly("db");
+  }
+
+  private static VolumeJob migration(VolumeJob move) {
+    return move.toBuilder()
+        .setType(VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
+        .setTaskId("vm")
+        .build();
+  }
+
+  @Test
+  void aMigrationSealsUnderItsRunningMachineButUnderNoOtherTask() throws Exception {
+    var job = migration(OUT);
+    store.acquire(DB, "vm", "/");
+    running.add("vm");
+    tell(order(job, VOLUME_JOB_PHASE_COPYING));
+    assertThat(report(each -> !each.getDone()).getPort()).isEqualTo(7946);
+    assertThat(result(job, VOLUME_JOB_PHASE_FINISHING).getDone()).isTrue();
+    assertThat(store.guard().sealOf("db")).isEqualTo("job1");
+    assertThat(result(job, VOLUME_JOB_PHASE_FAILED).getDone()).isTrue();
+    assertThat(taken).containsExactly(Step.MIRROR, Step.HAND_OVER, Step.UNDO);
+    assertThat(ports).hasValue(0);
+
+    store.acquire(DB, "other", "/d");
+    running.add("other");
+    assertThat(result(job.toBuilder().setId("job2").build(), VOLUME_JOB_PHASE_COPYING).getError())
+        .isEqualTo("another task runs with volume db");
+  }
+
+  @Test
+  void aTargetThatMissedTheSwitchPlacesTheVolumesAndLeavesTheGuestToItsAssignment()
+      throws Exception {
+    var job = migration(IN);
+    endings.add("");
+    assertThat(result(job, VOLUME_JOB_PHASE_COPYING).getDone()).isTrue();
+    assertThat(root.resolve(".staging/job1/.kept")).doesNotExist();
+    assertThat(result(job, VOLUME_JOB_PHASE_FINISHING).getTaskPortsCount()).isOne();
+    restart();
+    assertThat(result(job, VOLUME_JOB_PHASE_DONE).getPause().getSeconds()).isOne();
+    assertThat(store.names()).containsExactly("db");
+    assertThat(taken).isEmpty();
   }
 
   @Test

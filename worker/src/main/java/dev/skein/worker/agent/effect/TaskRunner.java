@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -64,6 +65,7 @@ public final class TaskRunner {
   private final Executor blocking;
   private final Prober prober;
   private final TaskFiles files;
+  private final Migrations migrations;
   private final BiConsumer<String, TaskEvent> events;
   private final List<RunningTask> found = new ArrayList<>();
   private final Map<String, Ready> ready = new ConcurrentHashMap<>();
@@ -99,6 +101,7 @@ public final class TaskRunner {
       Executor blocking,
       Prober prober,
       TaskFiles files,
+      Migrations migrations,
       Timeouts timeouts,
       BiConsumer<String, TaskEvent> events) {
     this.tasks = tasks;
@@ -108,6 +111,7 @@ public final class TaskRunner {
     this.blocking = blocking;
     this.prober = prober;
     this.files = files;
+    this.migrations = migrations;
     this.timeouts = timeouts;
     preparations = new OperationLimiter(timeouts.operation);
     starts = new OperationLimiter(timeouts.operation);
@@ -123,6 +127,7 @@ public final class TaskRunner {
             case PREPARE -> ifWanted(task, this::fetch);
             case START ->
                 inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
+            case TAKE_OVER -> takeOver(task);
             case PROBE -> probe(task);
             case STOP -> stop(task);
             case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
@@ -254,6 +259,19 @@ public final class TaskRunner {
     }
   }
 
+  private void takeOver(WorkerTask task) {
+    try {
+      var running = migrations.takeOver(task.assignment().getTask());
+      events.accept(task.id(), TaskEvent.Started.of(running, task.status().getPortsList()));
+      watch(running);
+    } catch (IOException | RuntimeException e) {
+      events.accept(task.id(), new TaskEvent.StartFailed(reason(e)));
+    } catch (InterruptedException e) {
+      // The agent is going away; the next one takes it over.
+      Thread.currentThread().interrupt();
+    }
+  }
+
   private Attachment attach(WorkerTask task, RuntimeKind kind) throws IOException {
     return network.attach(TaskSpecs.attachRequest(task, kind));
   }
@@ -281,7 +299,13 @@ public final class TaskRunner {
 
   private void probe(WorkerTask task) {
     try {
-      events.accept(task.id(), prober.probe(task, runtime(task)));
+      Object calm;
+      TaskEvent.Probed probed;
+      do {
+        calm = migrations.awaitCalm(task.id());
+        probed = prober.probe(task, runtime(task));
+      } while (!probed.healthy() && !Objects.equals(calm, migrations.awaitCalm(task.id())));
+      events.accept(task.id(), probed);
     } catch (RuntimeRejection e) {
       events.accept(task.id(), new TaskEvent.Probed(false, reason(e)));
     } catch (InterruptedException e) {
@@ -291,6 +315,9 @@ public final class TaskRunner {
   }
 
   private void stop(WorkerTask task) {
+    if (task.gone()) {
+      migrations.stopping(task.id());
+    }
     stops.acquireUninterruptibly();
     var ended = new CompletableFuture<@Nullable Void>();
     var _ =

@@ -6,6 +6,8 @@ public enum TaskEffect {
   PREPARE,
   /// Start it: answered by [TaskEvent.Started] or [TaskEvent.StartFailed].
   START,
+  /// Continue it, because it has migrated here: answered like [#START].
+  TAKE_OVER,
   /// Probe its health within the check's timeout: answered by [TaskEvent.Probed]. Only this
   /// operation runs beside others.
   PROBE,

@@ -45,6 +45,9 @@ public final class TaskMachine {
     if (TaskStates.isTerminal(observed.getState())) {
       return new Step(fresh, List.of());
     }
+    if (hasMigrated(fresh)) {
+      return takeOver(fresh);
+    }
     if (!fresh.isUnwanted()
         && TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
       // It was started here before, and a task never starts again.
@@ -96,6 +99,9 @@ public final class TaskMachine {
               : started(idle, running, now),
           now);
     }
+    if (hasMigrated(idle) && !idle.gone()) {
+      return takeOver(idle);
+    }
     if (TaskStates.isBefore(TaskState.TASK_STATE_STARTING, idle.state())) {
       return settle(
           move(
@@ -112,6 +118,16 @@ public final class TaskMachine {
         idle.withStatus(idle.status().toBuilder().setState(TaskState.TASK_STATE_ACCEPTED).build());
     // The managers may have withdrawn or replaced the task while this node was away.
     return settle(again.isUnwanted() ? again : again.withOperation(Operation.CONFIRM), now);
+  }
+
+  private static boolean hasMigrated(WorkerTask task) {
+    return !task.assignment().getTask().getMigrationId().isEmpty();
+  }
+
+  /// Also for a task that is no longer wanted: its guest gets a regular stop.
+  private static Step takeOver(WorkerTask task) {
+    return new Step(
+        task.withOperation(Operation.START).withHeld(true), List.of(TaskEffect.TAKE_OVER));
   }
 
   /// Applies an event to a known task.
@@ -204,11 +220,11 @@ public final class TaskMachine {
 
   private static WorkerTask started(WorkerTask before, TaskEvent.Started started, Instant now) {
     var task = before.withHealthcheck(started.healthcheck());
-    // A task with a health check is RUNNING only after a probe has passed.
-    var check = task.healthCheck();
+    // A task with a health check is RUNNING only after a probe has passed, maybe on another node.
+    var check = task.state() == TaskState.TASK_STATE_RUNNING ? null : task.healthCheck();
     var moved =
         check == null
-            ? move(task, TaskState.TASK_STATE_RUNNING, "started", "", now)
+            ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now)
             : moveIfLater(task, TaskState.TASK_STATE_STARTING, "starting", now);
     var status =
         moved.status().toBuilder()

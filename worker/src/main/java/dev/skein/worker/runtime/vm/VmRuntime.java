@@ -302,6 +302,12 @@ public final class VmRuntime implements TaskRuntime {
     return machine;
   }
 
+  /// Whether the task's QEMU runs.
+  public boolean runs(String taskId) {
+    var machine = machines.get(taskId);
+    return machine != null && machine.runs();
+  }
+
   /// The machines that were received, and neither admitted nor removed.
   public List<Machine> arriving() {
     return machines.values().stream().filter(machine -> !has(machine.id())).toList();

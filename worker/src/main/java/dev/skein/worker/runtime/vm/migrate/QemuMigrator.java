@@ -1,0 +1,426 @@
+package dev.skein.worker.runtime.vm.migrate;
+
+import dev.skein.host.file.KeyedLock;
+import dev.skein.overlay.TaskNetwork;
+import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.proto.v1.VolumeRequest;
+import dev.skein.worker.agent.effect.Migrations;
+import dev.skein.worker.runtime.RunningTask;
+import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.runtime.vm.Machine;
+import dev.skein.worker.runtime.vm.VmRuntime;
+import dev.skein.worker.runtime.vm.migrate.Notes.Note;
+import dev.skein.worker.site.Copier;
+import dev.skein.worker.site.Custody;
+import dev.skein.worker.site.Custody.News;
+import dev.skein.worker.site.Custody.Stage;
+import dev.skein.worker.site.Custody.Verdict;
+import dev.skein.worker.site.Migrator;
+import dev.skein.worker.transfer.Link;
+import dev.skein.worker.transfer.Transfers;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Carries out a node's part in migrations, and the verdicts of [Custody]. Has no thread while
+/// nothing migrates. Thread-safe.
+public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(QemuMigrator.class);
+  private static final Duration POLL = Duration.ofMillis(10);
+
+  /// For how long a node waits for a message that the leader has sent along with an order.
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  private static final String RESTARTED = "the daemon has restarted";
+
+  /// What migrations work with.
+  ///
+  /// @param assigned whether the agent has the task with this id
+  /// @param connected whether the node has a session with the leader
+  public record Parts(
+      VmRuntime machines,
+      TaskNetwork network,
+      Transfers transfers,
+      String hostname,
+      InstantSource clock,
+      Predicate<String> assigned,
+      BooleanSupplier connected) {}
+
+  private final Parts parts;
+  private final Notes notes;
+  private final KeyedLock busy = new KeyedLock();
+  private final AtomicLong handOvers = new AtomicLong();
+
+  // All by the job's id.
+  private final Map<String, Departure> departures = new ConcurrentHashMap<>();
+  private final Map<String, Landing> landings = new ConcurrentHashMap<>();
+  private final Map<String, Duration> pauses = new ConcurrentHashMap<>();
+  private final Set<String> placed = ConcurrentHashMap.newKeySet();
+
+  /// The jobs that an earlier daemon has begun.
+  private final Set<String> recovered = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
+
+  /// Touches neither the disk nor the network.
+  public QemuMigrator(Parts parts, Path directory) {
+    this.parts = parts;
+    notes = new Notes(directory);
+  }
+
+  /// Deals with what an earlier daemon has left. Call it after the runtime's adoption, and before
+  /// the networks and the agent start.
+  public void recover() throws IOException {
+    notes.load();
+    for (var machine : parts.machines().arriving()) {
+      if (notes.of(machine.id()) == null) {
+        discard(machine.id());
+      }
+    }
+    for (var entry : notes.all().entrySet()) {
+      var id = entry.getKey();
+      recovered.add(entry.getValue().jobId());
+      if (custody(id).isIncoming() && parts.machines().has(id)) {
+        // The daemon ended just after the agent had got the task.
+        notes.remove(id, entry.getValue().jobId());
+      }
+      learnOrLog(id, News.INTERRUPTED, entry.getValue().jobId());
+      var machine = machine(id);
+      if (custody(id).isIncoming() && machine != null) {
+        var assigned = AssignedTask.parseFrom(machine.spec().metadata());
+        parts.network().adopt(id, assigned.getTask().getStatus().getPortsList());
+      }
+    }
+  }
+
+  private @Nullable Machine machine(String taskId) {
+    try {
+      var machine = parts.machines().machine(taskId);
+      return machine.runs() ? machine : null;
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  private Custody custody(String taskId) {
+    var note = notes.of(taskId);
+    if (note == null) {
+      return Custody.NONE;
+    }
+    var machine = machine(taskId);
+    var released = note.stage() == Stage.SENDING && machine != null && machine.isHeld();
+    return new Custody(released ? Stage.RELEASED : note.stage(), note.jobId());
+  }
+
+  private Verdict learn(String taskId, News news, String jobId) throws IOException {
+    return busy.exclusively(
+        taskId,
+        () -> {
+          var custody = custody(taskId);
+          var verdict = custody.on(news, jobId);
+          var machine = machine(taskId);
+          if (verdict == Verdict.KILL && custody.isIncoming()) {
+            closeLanding(jobId);
+            discard(taskId);
+            notes.remove(taskId, jobId);
+          } else if (verdict == Verdict.KILL) {
+            // The agent kills it, which thus reports no end of the task.
+            stopping(taskId);
+          } else if (verdict == Verdict.CONTINUE && !custody.isIncoming()) {
+            if (machine != null) {
+              Mirrors.undo(machine);
+            }
+            notes.remove(taskId, jobId);
+          } else if (verdict == Verdict.CONTINUE && machine != null && !pauses.containsKey(jobId)) {
+            parts.network().activate(taskId);
+            machine.release();
+            machine.resume();
+            var landing = landings.get(jobId);
+            pauses.put(jobId, landing == null ? Duration.ZERO : landing.pause());
+          }
+          return verdict;
+        });
+  }
+
+  private void learnOrLog(String taskId, News news, String jobId) {
+    try {
+      var _ = learn(taskId, news, jobId);
+    } catch (IOException e) {
+      LOG.warn("migration {} of task {}: {}", jobId, taskId, e.toString());
+    }
+  }
+
+  private void discard(String taskId) throws IOException {
+    parts.machines().remove(taskId);
+    parts.network().detach(taskId);
+  }
+
+  private void closeLanding(String jobId) {
+    var landing = landings.remove(jobId);
+    if (landing != null) {
+      landing.close();
+    }
+  }
+
+  @Override
+  public void retain(Set<String> jobIds) {
+    pauses.keySet().retainAll(jobIds);
+    placed.retainAll(jobIds);
+    notes
+        .all()
+        .forEach(
+            (id, note) -> {
+              // A source hears of it when its serving ends.
+              if (note.stage() != Stage.SENDING && !jobIds.contains(note.jobId())) {
+                Streams.start(() -> learnOrLog(id, News.UNORDERED, note.jobId()));
+              }
+            });
+  }
+
+  @Override
+  public void undo(VolumeJob job) throws IOException {
+    var _ = learn(job.getTaskId(), News.FAILED, job.getId());
+  }
+
+  // ---- The source
+
+  @Override
+  public Copier.Serving serve(VolumeOrder order, Path volumes)
+      throws IOException, InterruptedException {
+    var job = order.getJob();
+    var id = job.getTaskId();
+    if (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
+        || job.getSourceDoneValue() > 0
+        || recovered.contains(job.getId())) {
+      throw new IOException(RESTARTED);
+    }
+    // The order that undoes an earlier job may have come together with this one.
+    for (var left = PATIENCE.dividedBy(POLL); left > 0 && notes.of(id) != null; left--) {
+      pause();
+    }
+    var port = parts.transfers().serveMachines(this::serve);
+    var departure =
+        busy.exclusively(
+            id,
+            () -> {
+              var machine = machine(id);
+              if (machine == null || !parts.machines().has(id)) {
+                throw new IOException("the machine does not run");
+              } else if (notes.of(id) != null) {
+                throw new IOException(
+                    "an earlier migration of the machine has not ended on this node");
+              }
+              var made = new Departure(parts, job, machine, volumes);
+              notes.put(id, new Note(Stage.SENDING, job.getId(), order.getTargetDataAddr()));
+              return made;
+            });
+    departures.put(job.getId(), departure);
+    return new Copier.Serving() {
+      @Override
+      public int port() {
+        return port;
+      }
+
+      @Override
+      public void close() {
+        departure.close();
+        learnOrLog(id, News.INTERRUPTED, job.getId());
+        departures.remove(job.getId());
+      }
+    };
+  }
+
+  private void serve(String nodeId, VolumeRequest request, Link link) throws IOException {
+    var departure = departures.get(request.getJobId());
+    if (departure == null || !departure.job.getTargetNodeId().equals(nodeId)) {
+      link.end("it has no order to send this machine to this node");
+    } else {
+      departure.serve(request, link);
+    }
+  }
+
+  @Override
+  public void mirror(VolumeJob job, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    Objects.requireNonNull(departures.get(job.getId())).mirror(progress);
+  }
+
+  @Override
+  public void handOver(VolumeJob job, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var departure = Objects.requireNonNull(departures.get(job.getId()));
+    handOvers.incrementAndGet();
+    try {
+      departure.handOver(progress);
+    } catch (IOException e) {
+      // The guest need not wait for the leader, unless it may have left.
+      departure.giveUp(String.valueOf(e.getMessage()));
+      learnOrLog(job.getTaskId(), News.INTERRUPTED, job.getId());
+      throw e;
+    }
+  }
+
+  @Override
+  public Object awaitCalm(String taskId) throws InterruptedException {
+    for (Note note; (note = notes.of(taskId)) != null && machine(taskId) != null; pause()) {
+      var departure = departures.get(note.jobId());
+      if (custody(taskId).stage() != Stage.RELEASED
+          && (departure == null || !departure.isFinishing())) {
+        break;
+      }
+    }
+    return handOvers.get();
+  }
+
+  @Override
+  public void stopping(String taskId) {
+    var note = notes.of(taskId);
+    try {
+      if (note != null && custody(taskId).stage() == Stage.RELEASED) {
+        parts.network().handOver(taskId, note.jobId(), note.peer());
+      }
+    } catch (IOException e) {
+      LOG.warn("task {} loses its connections through this node: {}", taskId, e.getMessage());
+    }
+  }
+
+  @Override
+  public void leave(VolumeJob job) throws IOException, InterruptedException {
+    var id = job.getTaskId();
+    if (learn(id, News.SWITCHED, job.getId()) == Verdict.KILL) {
+      while (parts.assigned().test(id) && custody(id).jobId().equals(job.getId())) {
+        pause();
+      }
+      notes.remove(id, job.getId());
+    }
+  }
+
+  // ---- The target
+
+  @Override
+  public void receive(VolumeOrder order, Path staging, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var job = order.getJob();
+    var id = job.getTaskId();
+    if (recovered.contains(job.getId())) {
+      throw new IOException(RESTARTED);
+    }
+    while (parts.assigned().test(id) || custody(id).isIncoming()) {
+      progress.accept(
+          VolumeProgress.newBuilder().setActivity("removing the machine's former copy").build());
+      pause();
+    }
+    var landing = new Landing(parts, order);
+    landings.put(job.getId(), landing);
+    busy.exclusively(
+        id,
+        () -> {
+          notes.put(id, new Note(Stage.WAITING, job.getId(), ""));
+          try {
+            landing.receive(staging, progress);
+            return id;
+          } catch (RuntimeRejection e) {
+            throw new IOException(e.getMessage(), e);
+          } catch (InterruptedException e) {
+            throw new InterruptedIOException();
+          }
+        });
+  }
+
+  @Override
+  public List<PortConfig> awaitGuest(VolumeJob job) throws IOException, InterruptedException {
+    var landing = landings.get(job.getId());
+    if (landing == null) {
+      throw new IOException(RESTARTED);
+    }
+    var ports = landing.awaitGuest(parts.machines().machine(job.getTaskId()));
+    notes.put(job.getTaskId(), new Note(Stage.COMPLETE, job.getId(), ""));
+    return ports;
+  }
+
+  @Override
+  public void continueGuest(VolumeJob job) {
+    learnOrLog(job.getTaskId(), News.SWITCHED, job.getId());
+  }
+
+  @Override
+  public RunningTask takeOver(Task task) throws IOException, InterruptedException {
+    var id = task.getId();
+    var jobId = task.getMigrationId();
+    try {
+      if (learn(id, News.SWITCHED, jobId) == Verdict.CONTINUE) {
+        while (!placed.contains(jobId) && custody(id).isIncoming()) {
+          pause();
+        }
+      }
+      return busy.exclusively(
+          id,
+          () -> {
+            if (!custody(id).equals(new Custody(Stage.COMPLETE, jobId))) {
+              throw new IOException("the node no longer has the task");
+            }
+            try {
+              var running = parts.machines().admit(id);
+              notes.remove(id, jobId);
+              closeLanding(jobId);
+              return running;
+            } catch (RuntimeRejection e) {
+              throw new IOException(e.getMessage(), e);
+            }
+          });
+    } catch (IOException e) {
+      pause();
+      // The agent reports the task as ended, so nothing of it may run.
+      learnOrLog(id, News.UNORDERED, jobId);
+      throw e;
+    }
+  }
+
+  @Override
+  public Duration moveIn(VolumeJob job) throws IOException, InterruptedException {
+    placed.add(job.getId());
+    var left = PATIENCE.dividedBy(POLL);
+    for (; custody(job.getTaskId()).equals(new Custody(Stage.COMPLETE, job.getId())); pause()) {
+      if (parts.connected().getAsBoolean() && --left < 0) {
+        // The managers have given the task up while this node was away.
+        var _ = learn(job.getTaskId(), News.UNORDERED, job.getId());
+      }
+    }
+    return pauses.getOrDefault(job.getId(), Duration.ZERO);
+  }
+
+  private void pause() throws InterruptedException {
+    LockSupport.parkNanos(POLL.toNanos());
+    if (Thread.interrupted() || closed) {
+      throw new InterruptedException();
+    }
+  }
+
+  /// Ends the streams. The machines stay for the next daemon.
+  @Override
+  public void close() {
+    closed = true;
+    landings.values().forEach(Landing::close);
+  }
+}

@@ -1,0 +1,69 @@
+package dev.skein.worker.site;
+
+/// What a node has noted about a machine that migrates, and what may become of its guest. Pure.
+///
+/// The guest never runs twice, because the target continues it only after the switch, the switch
+/// needs a [Stage#COMPLETE] target, and that needs a [Stage#RELEASED] source. Such a source
+/// continues the guest only when the job has failed, which rules out the switch.
+public record Custody(Stage stage, String jobId) {
+  public static final Custody NONE = new Custody(Stage.OWNED, "");
+
+  public enum Stage {
+    OWNED,
+    /// The source copies the machine, and has kept its last state.
+    SENDING,
+    /// The source may have let the last state go.
+    RELEASED,
+    /// The target lacks a part of the machine.
+    WAITING,
+    /// The target has all of the machine, and its disks are flushed.
+    COMPLETE
+  }
+
+  /// What a node learns about a job.
+  public enum News {
+    /// The streams have ended, or the daemon that had them has.
+    INTERRUPTED,
+    /// The leader's orders lack the job.
+    UNORDERED,
+    /// An order shows that it has failed.
+    FAILED,
+    /// An order or the task's assignment shows that it has switched.
+    SWITCHED
+  }
+
+  public enum Verdict {
+    /// The guest stays as it is, paused or not.
+    LEAVE,
+    CONTINUE,
+    KILL
+  }
+
+  public Verdict on(News news, String aboutJobId) {
+    if (!jobId.equals(aboutJobId)) {
+      return Verdict.LEAVE;
+    }
+    return switch (stage) {
+      case OWNED -> Verdict.LEAVE;
+      case SENDING -> news == News.SWITCHED ? Verdict.KILL : Verdict.CONTINUE;
+      case RELEASED ->
+          switch (news) {
+            case INTERRUPTED, UNORDERED -> Verdict.LEAVE;
+            case FAILED -> Verdict.CONTINUE;
+            case SWITCHED -> Verdict.KILL;
+          };
+      case WAITING -> Verdict.KILL;
+      case COMPLETE ->
+          switch (news) {
+            case INTERRUPTED -> Verdict.LEAVE;
+            case UNORDERED, FAILED -> Verdict.KILL;
+            case SWITCHED -> Verdict.CONTINUE;
+          };
+    };
+  }
+
+  /// Whether the machine is no task of this node yet.
+  public boolean isIncoming() {
+    return stage == Stage.WAITING || stage == Stage.COMPLETE;
+  }
+}

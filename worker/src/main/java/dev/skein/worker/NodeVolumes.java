@@ -62,7 +62,11 @@ final class NodeVolumes implements AutoCloseable {
             shelf(config, containers, runtimes.machines()::runs),
             new RsyncCopier(transfers, config.directory()),
             migrator,
-            new ResticBackups(containers, config.directory().resolve("restic"), config.clock()),
+            new ResticBackups(
+                containers,
+                runtimes.machines(),
+                config.directory().resolve("restic"),
+                config.clock()),
             this::send,
             config.clock(),
             VolumeSite.PATIENCE);

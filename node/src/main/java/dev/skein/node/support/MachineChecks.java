@@ -158,6 +158,10 @@ final class MachineChecks {
         .toList();
   }
 
+  private static boolean isForMachines(String capability) {
+    return capability.split(":", 2)[0].equals(RuntimeKind.VM.id());
+  }
+
   private static Finding capability(Capability capability, boolean hasContainers) {
     var isContainerd = capability.getName().equals(RuntimeKind.CONTAINER.id());
     var check = isContainerd ? "containerd" : capability.getName();
@@ -165,7 +169,7 @@ final class MachineChecks {
     if (capability.getAvailable()) {
       return ok(check, reason.isEmpty() ? "available" : reason);
     }
-    if (check.equals("rsync") || check.equals("restic") || check.equals(RuntimeKind.VM.id())) {
+    if (check.equals("rsync") || check.equals("restic") || isForMachines(check)) {
       // The node may never need them. A backup or a task that lacks them is a finding of its own.
       return skipped(check, reason);
     }

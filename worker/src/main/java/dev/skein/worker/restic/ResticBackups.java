@@ -9,6 +9,7 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.vm.VmRuntime;
 import dev.skein.worker.site.Backups;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,6 +29,7 @@ public final class ResticBackups implements Backups {
   private static final Pattern TOTAL_SIZE = Pattern.compile("\"total_size\":(\\d+)");
 
   private final ContainerRuntime containers;
+  private final VmRuntime machines;
   private final Path cache;
   private final InstantSource clock;
 
@@ -38,7 +40,9 @@ public final class ResticBackups implements Backups {
   private record Drafts(String jobId, List<VolumePasses> passes) {}
 
   /// @param cache restic's own directory; made at the first use
-  public ResticBackups(ContainerRuntime containers, Path cache, InstantSource clock) {
+  public ResticBackups(
+      ContainerRuntime containers, VmRuntime machines, Path cache, InstantSource clock) {
+    this.machines = machines;
     this.containers = containers;
     this.cache = cache;
     this.clock = clock;
@@ -59,7 +63,7 @@ public final class ResticBackups implements Backups {
     var earlier = drafts.remove(job.getVolumes(0));
     var passes =
         earlier != null && earlier.jobId.equals(job.getId()) ? earlier.passes : run.begin(volumes);
-    var users = new VolumeUsers(containers, job, clock);
+    var users = new VolumeUsers(containers, machines, job, clock);
     var consistency = job.getBackup().getConsistency();
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING) {
       return run.finish(passes, null, BackupRun.SHORT_LOCK_PATIENCE);

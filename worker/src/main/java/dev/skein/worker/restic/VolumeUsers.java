@@ -15,6 +15,7 @@ import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.UserCommand;
 import dev.skein.worker.runtime.container.ContainerAccess;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.vm.VmRuntime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -22,6 +23,7 @@ import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -30,9 +32,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// The containers that use a job's volumes. They come from the node's own records, because the
-/// leader knows neither one-off containers nor a task that has just started.
-record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clock) {
+/// The containers and machines that use a job's volumes. They come from the node's own records,
+/// because the leader knows neither one-off containers nor a task that has just started.
+record VolumeUsers(
+    ContainerRuntime containers, VmRuntime machines, VolumeJob job, InstantSource clock) {
   static final Duration FREEZE_LIMIT = Duration.ofMinutes(5);
   static final Duration COMMAND_LIMIT = Duration.ofHours(1);
   private static final int OUTPUT_BYTES_MAX = 600;
@@ -63,7 +66,8 @@ record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clo
     try {
       var before = starts();
       for (var container : running()) {
-        freezes.add(containers.freeze(container.id()));
+        var id = container.id();
+        freezes.add(machines.has(id) ? machines.freeze(id) : containers.freeze(id));
       }
       for (var freeze : freezes) {
         if (!freeze.settle()) {
@@ -104,18 +108,25 @@ record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clo
       starts.put("/" + name, Files.exists(users) ? Files.getLastModifiedTime(users) : "");
       for (var id : containers.volumes().users(name)) {
         // A container has processes a moment before the runtime lists it.
-        var started = containers.access().find(id).map(RunningTask::startedAt);
+        var started = find(id).map(RunningTask::startedAt);
         starts.put(id, List.of(started, containers.access().processes(id).isEmpty()));
       }
     }
     return starts;
   }
 
+  /// A machine's guest runs only once its runtime lists it.
+  private Optional<RunningTask> find(String id) throws IOException {
+    return machines.has(id)
+        ? Optional.of(machines.machine(id).sharedView())
+        : containers.access().find(id);
+  }
+
   private List<RunningTask> running() throws IOException {
     var running = new HashMap<String, RunningTask>();
     for (var name : job.getVolumesList()) {
       for (var id : containers.volumes().users(name)) {
-        var container = containers.access().find(id).filter(found -> !found.exit().isDone());
+        var container = find(id).filter(found -> !found.exit().isDone());
         if (container.isPresent()) {
           running.put(id, container.get());
         } else if (!containers.access().processes(id).isEmpty()) {
@@ -137,7 +148,7 @@ record VolumeUsers(ContainerRuntime containers, VolumeJob job, InstantSource clo
     var tail = new AtomicReference<>(ByteString.EMPTY);
     var threads = Executors.newVirtualThreadPerTaskExecutor();
     String failure;
-    try (var command = containers.exec(run.build())) {
+    try (var command = (machines.has(run.getTarget()) ? machines : containers).exec(run.build())) {
       for (var pipe : command.outputs()) {
         var _ = threads.submit(() -> keepEnd(pipe, tail));
       }

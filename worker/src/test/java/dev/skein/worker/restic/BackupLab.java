@@ -14,6 +14,7 @@ import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.runtime.vm.VmRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,7 +37,12 @@ final class BackupLab {
   BackupLab(ContainerRuntime runtime, Path directory) throws IOException {
     this.directory = directory;
     volumes = runtime.volumes().directory();
-    backups = new ResticBackups(runtime, directory.resolve("cache"), InstantSource.system());
+    backups =
+        new ResticBackups(
+            runtime,
+            machines(runtime, directory),
+            directory.resolve("cache"),
+            InstantSource.system());
     access.setPassword(ByteString.copyFromUtf8("\uFEFF" + PASSWORD + "\r\n"));
     spec().setName("safe").setUrl(directory.resolve("re po").toString());
   }
@@ -109,5 +115,10 @@ final class BackupLab {
     var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(process.waitFor()).as(output).isZero();
     return output;
+  }
+
+  /// A runtime without machines.
+  static VmRuntime machines(ContainerRuntime containers, Path directory) {
+    return new VmRuntime(directory.resolve("vm"), "test", containers, InstantSource.system());
   }
 }

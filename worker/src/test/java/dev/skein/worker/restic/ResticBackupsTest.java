@@ -166,7 +166,12 @@ class ResticBackupsTest {
   void aFreezeEndsWithItsLimitAStopOrTheNextDaemon() throws Exception {
     var task = writer("limit", "limit");
     var job = lab.order(BACKUP_CONSISTENCY_FREEZE, "limit-a").getJob();
-    var users = new VolumeUsers(containers.runtime(), job, InstantSource.system());
+    var users =
+        new VolumeUsers(
+            containers.runtime(),
+            BackupLab.machines(containers.runtime(), containers.directory),
+            job,
+            InstantSource.system());
     assertThatThrownBy(
             () ->
                 users.whileFrozen(
@@ -254,7 +259,11 @@ class ResticBackupsTest {
 
   private static VolumeUsers command(VolumeJob.Builder job, String script) {
     job.getBackupBuilder().clearCommand().addAllCommand(List.of("sh", "-c", script));
-    return new VolumeUsers(containers.runtime(), job.build(), InstantSource.system());
+    return new VolumeUsers(
+        containers.runtime(),
+        BackupLab.machines(containers.runtime(), containers.directory),
+        job.build(),
+        InstantSource.system());
   }
 
   @ReleaseTest
@@ -402,7 +411,11 @@ class ResticBackupsTest {
   void theRetentionKeepsTheNewBackupEvenIfAnOlderOneHasALaterTime() throws Exception {
     lab.data("skewed");
     var ahead = InstantSource.offset(InstantSource.system(), Duration.ofHours(1));
-    new ResticBackups(containers.runtime(), directory.resolve("cache"), ahead)
+    new ResticBackups(
+            containers.runtime(),
+            BackupLab.machines(containers.runtime(), directory),
+            directory.resolve("cache"),
+            ahead)
         .backUp(lab.stopped("skewed").build(), lab.volumes, _ -> {});
     var order = lab.stopped("skewed");
     var made = lab.backUp(order).getSnapshots(0);

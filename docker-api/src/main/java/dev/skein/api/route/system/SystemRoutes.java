@@ -115,7 +115,10 @@ public record SystemRoutes(
         .forEach((name, value) -> info.addLabels(name + "=" + value));
     for (var capability : description.getCapabilitiesList()) {
       if (!capability.getAvailable()) {
-        info.addWarnings("WARNING: no " + capability.getName() + ": " + capability.getReason());
+        // Most nodes never need QEMU.
+        if (!capability.getName().equals(RuntimeKind.VM.id())) {
+          info.addWarnings("WARNING: no " + capability.getName() + ": " + capability.getReason());
+        }
       } else if (RuntimeKind.named(capability.getName()).isPresent()) {
         info.putRuntimes(capability.getName(), Empty.getDefaultInstance());
       }

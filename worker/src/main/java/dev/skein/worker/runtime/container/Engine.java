@@ -59,6 +59,7 @@ final class Engine implements AutoCloseable {
   private final String namespace;
   private final KeyedLock starts = new KeyedLock();
   private @Nullable Containerd containerd;
+  private volatile @Nullable String lastMissing;
 
   Engine(List<Path> sockets, String namespace) {
     this.sockets = sockets;
@@ -86,6 +87,18 @@ final class Engine implements AutoCloseable {
 
   /// Why no container can be run now, or "".
   String missing() {
+    var now = ask();
+    lastMissing = now;
+    return now;
+  }
+
+  /// The latest answer of [#missing], so that a containerd that hangs is not awaited again.
+  String lastMissing() {
+    var last = lastMissing;
+    return last == null ? missing() : last;
+  }
+
+  private String ask() {
     if (!System.getProperty("user.name", "").equals("root")) {
       return "the daemon does not run as root, and containerd is for root";
     }

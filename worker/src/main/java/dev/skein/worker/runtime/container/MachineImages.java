@@ -19,11 +19,7 @@ public final class MachineImages {
   ///
   /// @param name its full name, with its digest
   /// @param snapshot the digest of its files, whatever its labels and names are
-  public record Image(String name, String snapshot, Map<String, String> labels) {
-    public String digest() {
-      return name.substring(name.indexOf('@') + 1);
-    }
-  }
+  public record Image(String name, String snapshot, Map<String, String> labels) {}
 
   /// @param isMachine tells the ids whose holds on images and volumes are no leftovers
   public MachineImages(ContainerRuntime runtime, Predicate<String> isMachine) {
@@ -33,7 +29,7 @@ public final class MachineImages {
 
   /// Throws with the reason if there is no containerd.
   public void requireStore() throws IOException {
-    var missing = runtime.engine().missing();
+    var missing = runtime.engine().lastMissing();
     if (!missing.isEmpty()) {
       throw new IOException(missing);
     }

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Makes and opens the files of one machine, and keeps them open until QEMU has them. A container
@@ -43,6 +44,14 @@ final class DiskFiles implements AutoCloseable {
   ///
   /// @param volume "" for a directory that ends with the task
   record Place(String volume, Path directory) {
+    private void sync(PinnedFile file) throws IOException {
+      if (!volume.isEmpty()) {
+        try (var channel = FileChannel.open(file.path())) {
+          channel.force(true);
+        }
+      }
+    }
+
     String describe(String file) {
       return volume.isEmpty() ? file : "the file %s of volume %s".formatted(file, volume);
     }
@@ -50,8 +59,9 @@ final class DiskFiles implements AutoCloseable {
 
   /// What a kept disk remembers of its first start.
   ///
-  /// @param image the digest of the image below the layers
-  record Pins(String image, String machineType, String cpuModel) {}
+  /// @param image the name and digest of the image below the layers
+  /// @param files the digest of that image's files, which other labels or names don't change
+  record Pins(String image, String files, String machineType, String cpuModel) {}
 
   private interface Content {
     void write(Path file) throws IOException;
@@ -80,6 +90,7 @@ final class DiskFiles implements AutoCloseable {
       var pins = new Gson().fromJson(text, Pins.class);
       return new Pins(
           UserText.oneLine(pins.image),
+          Objects.requireNonNull(pins.files),
           UserText.oneLine(pins.machineType),
           UserText.oneLine(pins.cpuModel));
     } catch (RuntimeException e) {
@@ -88,8 +99,7 @@ final class DiskFiles implements AutoCloseable {
   }
 
   void pin(Place place, Pins pins) throws IOException {
-    replace(
-        directory(place), PINS, file -> Files.writeString(file, new Gson().toJson(pins) + "\n"));
+    replace(place, PINS, file -> Files.writeString(file, new Gson().toJson(pins) + "\n"));
   }
 
   private static String layerFile(int index) {
@@ -175,7 +185,7 @@ final class DiskFiles implements AutoCloseable {
   private Path open(Place place, String name, Content first) throws IOException, RuntimeRejection {
     var directory = directory(place);
     if (!Files.exists(directory.path().resolve(name), LinkOption.NOFOLLOW_LINKS)) {
-      replace(directory, name, first);
+      replace(place, name, first);
     }
     var file = keep(directory.child(name));
     if (file.stat().type() != PinnedFile.Type.REGULAR) {
@@ -185,23 +195,17 @@ final class DiskFiles implements AutoCloseable {
   }
 
   /// A crash leaves the whole file or none.
-  private static void replace(PinnedFile directory, String name, Content content)
-      throws IOException {
+  private void replace(Place place, String name, Content content) throws IOException {
+    var directory = directory(place);
     var next = name + ".next";
     Files.deleteIfExists(directory.path().resolve(next));
     try (var file = directory.makeFile(next)) {
       content.write(file.path());
       Files.setAttribute(file.path(), "unix:mode", 0600);
-      sync(file);
+      place.sync(file);
     }
     directory.move(next, directory, name);
-    sync(directory);
-  }
-
-  private static void sync(PinnedFile file) throws IOException {
-    try (var channel = FileChannel.open(file.path())) {
-      channel.force(true);
-    }
+    place.sync(directory);
   }
 
   private PinnedFile directory(Place place) throws IOException {

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.vm;
 
 import dev.skein.host.file.PinnedFile;
+import dev.skein.host.libc.Libc;
 import dev.skein.model.UserText;
 import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
@@ -55,6 +56,9 @@ final class ImageDisks {
           entries
               .limit(ENTRIES_MAX)
               .forEach(entry -> found.putIfAbsent(entry.getFileName().toString(), entry));
+        }
+        if (Libc.attempt("lgetxattr", directory, "trusted.overlay.opaque", 0, 0) > 0) {
+          break;
         }
       } else if (Files.exists(directory, LinkOption.NOFOLLOW_LINKS)) {
         break;

@@ -146,6 +146,11 @@ public final class Machine {
     return new RunningTask(spec(), process.pid(), process.startedAt(), exit.copy(), status);
   }
 
+  /// As [#view], for frequent callers, which must not complete the exit.
+  public RunningTask sharedView() {
+    return process;
+  }
+
   /// The connection to QEMU, which all callers share. Do not close it.
   public Qmp qmp() throws IOException {
     synchronized (connecting) {

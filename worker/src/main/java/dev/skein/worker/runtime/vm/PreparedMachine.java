@@ -95,7 +95,7 @@ final class PreparedMachine {
 
   private VmSpec hardware() throws IOException, RuntimeRejection {
     var pins = DiskFiles.pins(root());
-    if (pins != null && !pins.image().equals(image.digest())) {
+    if (pins != null && !pins.files().equals(image.snapshot())) {
       throw new RuntimeRejection(
           "volume %s keeps changes to the image %s, which would be corrupt on %s: use that image, or another volume"
               .formatted(root().volume(), pins.image(), image.name()));
@@ -167,7 +167,8 @@ final class PreparedMachine {
       throws IOException, RuntimeRejection {
     var root = root();
     var pins =
-        new DiskFiles.Pins(image.digest(), hardware.getMachineType(), hardware.getCpuModel());
+        new DiskFiles.Pins(
+            image.name(), image.snapshot(), hardware.getMachineType(), hardware.getCpuModel());
     if (kept().isPresent() && !pins.equals(DiskFiles.pins(root))) {
       files.pin(root, pins);
     }

@@ -22,6 +22,7 @@ import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -84,8 +85,31 @@ final class Qemu {
         .orElseThrow(() -> new IOException("QEMU is missing: install the package qemu-system-x86"));
   }
 
-  /// What QEMU offers with KVM, or else with emulation. Does not wait for an examination.
-  synchronized CompletableFuture<VmSupport> support() throws IOException {
+  /// What QEMU offers. Throws with the reason if it can't run machines.
+  ///
+  /// @param wait whether to wait for an examination that is under way
+  /// @param emulation whether machines may run without KVM
+  VmSupport support(boolean wait, boolean emulation) throws IOException {
+    var examination = examination();
+    if (!wait && !examination.isDone()) {
+      throw new IOException("QEMU is being examined");
+    }
+    try {
+      var found = examination.join();
+      if (found.getAccelerator() != Accelerator.ACCELERATOR_KVM && !emulation) {
+        throw new IOException(
+            "KVM does not work on this node: enable hardware virtualization, or start the daemon"
+                + " with --allow-emulation");
+      }
+      return found.toBuilder()
+          .setUefi(Files.exists(UEFI_CODE) && Files.exists(UEFI_VARIABLES))
+          .build();
+    } catch (CompletionException e) {
+      throw new IOException("QEMU does not work: " + e.getMessage(), e);
+    }
+  }
+
+  private synchronized CompletableFuture<VmSupport> examination() throws IOException {
     var program = program();
     var identity =
         "%s %s %s %s\n"
@@ -111,8 +135,7 @@ final class Qemu {
         Thread.ofVirtual().name("qemu-probe").start(() -> examine(program, key, result));
       }
     }
-    var uefi = Files.exists(UEFI_CODE) && Files.exists(UEFI_VARIABLES);
-    return support.thenApply(found -> found.toBuilder().setUefi(uefi).build());
+    return support;
   }
 
   private void examine(Path program, ByteString key, CompletableFuture<VmSupport> result) {

@@ -7,9 +7,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.Signal;
 import dev.skein.model.RuntimeKind;
-import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Console;
-import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.VmSupport;
@@ -29,7 +27,6 @@ import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.process.ProcessRuntime;
 import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
 import dev.skein.worker.runtime.vm.guest.Seed;
-import dev.skein.worker.volume.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -41,7 +38,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -56,14 +52,10 @@ public final class VmRuntime implements TaskRuntime {
   private final Path directory;
   private final String daemonId;
   private final MachineImages images;
-  private final VolumeStore volumes;
+  private final DiskVolumes volumes;
   private final InstantSource clock;
   private final Qemu qemu = new Qemu(MachineDirectory.SHARED);
   private final Map<String, Machine> machines = new ConcurrentHashMap<>();
-
-  /// The task whose QEMU has a volume open, or is about to, by the volume's name.
-  private final Map<String, String> opened = new ConcurrentHashMap<>();
-
   private final KeyedLock cleaning = new KeyedLock();
   private volatile @Nullable ProcessRuntime supervisor;
   private volatile boolean emulation;
@@ -85,7 +77,7 @@ public final class VmRuntime implements TaskRuntime {
     this.directory = directory;
     this.daemonId = daemonId;
     this.clock = clock;
-    volumes = containers.volumes();
+    volumes = new DiskVolumes(containers.volumes());
     images = new MachineImages(containers, id -> !Files.notExists(directory(id).path()));
   }
 
@@ -121,23 +113,10 @@ public final class VmRuntime implements TaskRuntime {
 
   /// What this node offers. Throws with the reason if it can't run machines.
   private VmSupport support(boolean wait) throws IOException {
+    // First, so that nothing else is asked on a node without QEMU.
     Qemu.program();
     images.requireStore();
-    var examination = qemu.support();
-    if (!wait && !examination.isDone()) {
-      throw new IOException("QEMU is being examined");
-    }
-    try {
-      var support = examination.join();
-      if (support.getAccelerator() != Accelerator.ACCELERATOR_KVM && !emulation) {
-        throw new IOException(
-            "KVM does not work on this node: enable hardware virtualization, or start the daemon"
-                + " with --allow-emulation");
-      }
-      return support;
-    } catch (CompletionException e) {
-      throw new IOException("QEMU does not work: " + e.getMessage(), e);
-    }
+    return qemu.support(wait, emulation);
   }
 
   @Override
@@ -173,7 +152,7 @@ public final class VmRuntime implements TaskRuntime {
 
     @Override
     public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
-      var prepared = prepare(spec, mount -> acquire(spec.id(), mount));
+      var prepared = prepare(spec, mount -> volumes.acquire(spec.id(), mount));
       return given -> {
         try (var _ = volumes.start(spec.id())) {
           return launch(spec.id(), prepared, given, Map.of(), Seed.of(spec, given).image()).view();
@@ -187,14 +166,7 @@ public final class VmRuntime implements TaskRuntime {
     public Machine receive(TaskSpec spec, Provisions given, Arrival arrival)
         throws RuntimeRejection, IOException {
       var id = spec.id();
-      var prepared =
-          prepare(
-              spec,
-              mount -> {
-                var name = VolumeStore.name(mount.getSource(), id, mount.getTarget());
-                var data = arrival.volumes.resolve(name).resolve("_data");
-                return new DiskFiles.Place(name, Files.createDirectories(data));
-              });
+      var prepared = prepare(spec, mount -> DiskVolumes.staged(arrival.volumes, id, mount));
       Files.createFile(directory(id).hold());
       Files.createFile(directory(id).arriving());
       try {
@@ -225,32 +197,12 @@ public final class VmRuntime implements TaskRuntime {
     }
   }
 
-  private DiskFiles.Place acquire(String taskId, MountSpec mount)
-      throws IOException, RuntimeRejection {
-    var request =
-        CreateVolumeRequest.newBuilder()
-            .setName(mount.getSource())
-            .putAllLabels(mount.getVolumeOptions().getLabelsMap());
-    var volume = volumes.acquire(request.build(), taskId, mount.getTarget());
-    if (volume.getOptionsCount() > 0) {
-      throw new RuntimeRejection(
-          "volume " + volume.getName() + " has driver options, so it can't hold a disk");
-    }
-    return new DiskFiles.Place(volume.getName(), Path.of(volume.getMountpoint()));
-  }
-
   private Machine launch(
       String id, PreparedMachine prepared, Provisions given, Map<String, Long> sizes, byte[] seed)
       throws RuntimeRejection, IOException {
-    try (var files = new DiskFiles(sizes)) {
-      for (var volume : prepared.volumes()) {
-        var other = opened.putIfAbsent(volume, id);
-        if (other != null) {
-          throw new RuntimeRejection(
-              "volume %s is a disk of task %s, which runs: two machines can't share a disk"
-                  .formatted(volume, other));
-        }
-      }
+    var files = new DiskFiles(sizes);
+    try {
+      volumes.open(id, prepared.volumes());
       var machine = prepared.launch(processes(), given, files, seed);
       machines.put(id, machine);
       watch(machine);
@@ -264,6 +216,9 @@ public final class VmRuntime implements TaskRuntime {
       }
       retire(id);
       throw e;
+    } finally {
+      // Last, because the script opens the files by the numbers of their descriptors.
+      files.close();
     }
   }
 
@@ -281,7 +236,7 @@ public final class VmRuntime implements TaskRuntime {
 
   /// Gives up what only a running machine needs. Its volumes stay held until it is removed.
   private void retire(String id) throws IOException {
-    opened.values().removeIf(id::equals);
+    volumes.close(id);
     cleaning.exclusively(
         id,
         () -> {
@@ -319,7 +274,7 @@ public final class VmRuntime implements TaskRuntime {
     var machine = machine(taskId);
     var options = machine.spec().container();
     for (var mount : options == null ? List.<MountSpec>of() : options.spec().getMountsList()) {
-      acquire(taskId, mount);
+      volumes.acquire(taskId, mount);
     }
     Files.deleteIfExists(directory(taskId).arriving());
     return machine.view();
@@ -336,7 +291,7 @@ public final class VmRuntime implements TaskRuntime {
       var machine = Machine.adopt(directory(id), process, processes());
       machines.put(id, machine);
       if (machine.runs()) {
-        machine.disks().forEach(disk -> opened.put(disk.volume(), id));
+        volumes.adopt(machine);
         machine.attendLater();
       }
       watch(machine);
@@ -417,7 +372,7 @@ public final class VmRuntime implements TaskRuntime {
       machine.view().exit().join();
     }
     retire(taskId);
-    volumes.release(taskId::equals);
+    volumes.release(taskId);
     FileTree.delete(directory(taskId).path());
     machines.remove(taskId);
   }

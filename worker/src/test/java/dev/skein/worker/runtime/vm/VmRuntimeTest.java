@@ -66,8 +66,12 @@ class VmRuntimeTest {
   @ParameterizedTest
   @ValueSource(strings = {"VIRTIO", "SATA", "IDE", "SCSI"})
   void aGuestBootsFromEachBusAndItsWritesEndWithIt(String bus) throws Exception {
-    var further = volume("bus-" + bus, "/dev/a,b", MIB);
-    assertThat(boots(task("bus", ends, "disk_bus: DISK_BUS_" + bus, further))).containsExactly("1");
+    var further = new StringBuilder();
+    for (var index = 1; index < (bus.equals("IDE") ? 3 : 16); index++) {
+      further.append(volume("bus" + index, "/dev/a," + index, MIB));
+    }
+    assertThat(boots(task("bus", ends, "disk_bus: DISK_BUS_" + bus, further.toString())))
+        .containsExactly("1");
   }
 
   @Test
@@ -122,6 +126,23 @@ class VmRuntimeTest {
     assertThatThrownBy(() -> prepared.start(Provisions.of(null)))
         .hasMessage("the file disk.raw of volume linked is no regular file");
     assertThat(outside).hasContent("private");
+  }
+
+  @Test
+  void filesThatAHigherLayerHidesAreNoDisks() throws Exception {
+    var lower = lab.containers.directory.resolve("lower");
+    var upper = lab.containers.directory.resolve("upper");
+    for (var name :
+        List.of(
+            "lower/disk/old", "lower/disks/a", "upper/disk/.wh..wh..opq", "upper/disks/.wh.a")) {
+      var file = lab.containers.directory.resolve(name);
+      Files.createDirectories(file.getParent());
+      Files.createFile(file);
+    }
+    Files.write(upper.resolve("disk/new"), MachineLab.disk(POWER_OFF));
+    var layers = List.of(Layers.pack(lower), Layers.pack(upper));
+    var image = lab.containers.registry.push("layered", "1", Map.of(), layers);
+    assertThat(boots(task("layered", image, "", ""))).containsExactly("1");
   }
 
   @Test

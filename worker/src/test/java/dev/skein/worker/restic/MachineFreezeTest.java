@@ -1,0 +1,28 @@
+package dev.skein.worker.restic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.worker.runtime.vm.MachineLab;
+import java.time.InstantSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("root")
+class MachineFreezeTest {
+  @Test
+  void aBackupFreezesTheMachineThatHasTheVolume() throws Exception {
+    var lab = new MachineLab();
+    try {
+      var image = lab.image(MachineLab.HALT);
+      lab.run(MachineLab.task("frozen", image, "", MachineLab.volume("root", "/", 0)));
+      var job = VolumeJob.newBuilder().addVolumes("root").build();
+      new VolumeUsers(lab.containers.runtime(), lab.runtime(), job, InstantSource.system())
+          .whileFrozen(VolumeUsers.FREEZE_LIMIT, watch -> watch.tick(0));
+      assertThat(lab.runtime().awaitThaw("frozen")).as("its latest freeze").isNotNull();
+      assertThat(lab.runtime().machine("frozen").state()).isEqualTo("running");
+    } finally {
+      lab.close();
+    }
+  }
+}

@@ -202,9 +202,10 @@ class GuestTest {
         memory_bytes: 536870912 ssh_keys: '%s me'
         user_data: '#cloud-config\\nlocale: false\\nresize_rootfs: false\\nssh_genkeytypes: [ed25519]\\n'
           'runcmd: [echo once >>/count]\\nbootcmd: [echo boot >>/count]\\n'
-        """;
+        """
+            .formatted(key);
     var settings = "hostname: 'erp%d' %s".formatted(round, volume("root", "/", 0));
-    var spec = task("g", image, hardware.formatted(key), settings);
+    var spec = task("g", image, hardware, settings);
     var card =
         GuestCard.newBuilder()
             .setTap("tap0")

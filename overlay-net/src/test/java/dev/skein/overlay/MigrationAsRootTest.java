@@ -9,6 +9,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Hosts.Host;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.TrackedFlows;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -18,7 +19,6 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -27,6 +27,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("root")
 @SuppressWarnings("NullAway.Init")
 final class MigrationAsRootTest {
+  private static final PortConfig PORT =
+      GuestAsRootTest.PORT.toBuilder().setTargetPort(81).setPublishedPort(18_081).build();
+
   @RegisterExtension final Hosts hosts = new Hosts();
   private Host h1;
   private Host h2;
@@ -56,8 +59,7 @@ final class MigrationAsRootTest {
     }
   }
 
-  @BeforeEach
-  void startAGuestAndAPeerOnEachNode() throws IOException {
+  private void startAGuestAndAPeerOnEachNode() throws IOException {
     hosts.network("net", "10.0.1.0/24", "fd00:1::/64");
     hosts.service("net", "vm", "10.0.1.8");
     hosts.service("net", "web", "10.0.1.9", "fd00:1::9");
@@ -67,14 +69,13 @@ final class MigrationAsRootTest {
     var own = h1.allocate("vm.1", "net", "10.0.1.2/24", "fd00:1::2/64");
     web = h1.task("web.1", "net", "10.0.1.3/24", "fd00:1::3/64");
     db = h2.task("db.1", "net", "10.0.1.4/24", "fd00:1::4/64");
-    var second =
-        GuestAsRootTest.PORT.toBuilder().setTargetPort(81).setPublishedPort(18_081).build();
-    request = StandIn.request(Mode.OVERLAY, List.of(own), GuestAsRootTest.PORT, second);
+    request = StandIn.request(Mode.OVERLAY, List.of(own), GuestAsRootTest.PORT, PORT);
     guest = new StandIn(hosts, h1.attach(request));
   }
 
   @Test
   void connectionsSurviveThereAndBackAndTheRelaysThenEnd() throws IOException {
+    startAGuestAndAPeerOnEachNode();
     var direct =
         List.of(
             connect(guest.inside, "10.0.1.9", 81, web, 81),
@@ -113,13 +114,39 @@ final class MigrationAsRootTest {
   }
 
   @Test
+  void nodesThatShareAKernelRelayTooUntilTheGuestHasEnded() throws IOException {
+    var machine = hosts.namespace("machine");
+    h1 = hosts.node(machine, "127.0.0.2", "");
+    h2 = hosts.node(machine, "127.0.0.3", "");
+    hosts.publish();
+    request = StandIn.request(Mode.BRIDGE, List.of(), PORT);
+    guest = new StandIn(hosts, h1.attach(request));
+    var published = connect(machine, h1.address(), 18_081, guest.inside, 81);
+
+    switchOver(h1, h2, h2.attach(request.arriving("job", h1.address())), "job");
+    new Connection(published.server, published.client).requireOpen();
+
+    guest.pause();
+    h2.networks.detach("vm.1");
+    await(
+        "the end of the relay",
+        () -> {
+          hosts.pass(NodeNetworks.REPAIR_PERIOD);
+          return !Files.exists(h1.place.directory());
+        });
+  }
+
+  @Test
   void theTargetTakesOnlyTheGuestsOwnConnections() throws IOException {
-    connect(guest.inside, "10.0.1.9", 81, web, 81);
-    var flows = TrackedFlows.parseFrom(h1.networks.exportFlows("vm.1")).toBuilder();
+    var host = hosts.host();
+    hosts.publish();
+    guest = new StandIn(hosts, host.attach(StandIn.request(Mode.BRIDGE, List.of())));
+    connect(guest.inside, Hosts.STRANGER, 81, hosts.wire, 81);
+    var flows = TrackedFlows.parseFrom(host.networks.exportFlows("vm.1")).toBuilder();
     flows.getFlowsBuilder(0).getOriginalBuilder().setSource(ByteString.copyFrom(new byte[4]));
 
     assertThatIOException()
-        .isThrownBy(() -> h1.networks.importFlows("vm.1", flows.build().toByteArray()))
+        .isThrownBy(() -> host.networks.importFlows("vm.1", flows.build().toByteArray()))
         .withMessageContaining("not the guest's");
   }
 
@@ -131,6 +158,16 @@ final class MigrationAsRootTest {
       peer.ip(List.of("neigh flush all"));
       assertThat(get(peer, "10.0.1.2")).startsWith("vm ");
     }
+    switchOver(from, to, arrived, job);
+    hosts
+        .table("net")
+        .getEndpointsBuilder(0)
+        .setNodeId(to.place.nodeId())
+        .setNodeAddr(to.address());
+    hosts.publish();
+  }
+
+  private void switchOver(Host from, Host to, Attachment arrived, String job) throws IOException {
     guest.pause();
     var flows = from.networks.exportFlows("vm.1");
     to.networks.importFlows("vm.1", flows);
@@ -138,12 +175,6 @@ final class MigrationAsRootTest {
     to.networks.activate("vm.1");
     guest.resume(arrived);
     from.networks.handOver("vm.1", job, to.address());
-    hosts
-        .table("net")
-        .getEndpointsBuilder(0)
-        .setNodeId(to.place.nodeId())
-        .setNodeAddr(to.address());
-    hosts.publish();
   }
 
   private Connection connect(Namespace from, String address, int port, Namespace to, int target)

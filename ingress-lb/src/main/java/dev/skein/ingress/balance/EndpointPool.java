@@ -31,6 +31,10 @@ public final class EndpointPool {
 
   private final long avoidMaxNanos;
   private final Map<String, Replica> byTask = new HashMap<>();
+
+  /// The earlier addresses of tasks that have migrated, while they have sessions.
+  private final List<Replica> former = new ArrayList<>();
+
   private List<Replica> ready = List.of();
   private Set<InetAddress> lost = Set.of();
   private int cursor;
@@ -84,16 +88,17 @@ public final class EndpointPool {
   }
 
   /// Replaces the endpoints and evicts the sessions of removed replicas. An endpoint with a new
-  /// address is a new replica.
+  /// address is a new replica; the sessions at its old address stay until the task is removed.
   public void update(List<Endpoint> endpoints, Function<String, TaskLoad> loads) {
     var gone = new ArrayList<Replica>();
+    var moved = new ArrayList<Replica>();
     synchronized (this) {
       var kept = new HashMap<String, Replica>();
       var nowReady = new ArrayList<Replica>();
       for (var endpoint : endpoints) {
         var replica = byTask.remove(endpoint.taskId());
         if (replica != null && !replica.address.equals(endpoint.address())) {
-          gone.add(replica);
+          moved.add(replica);
           replica = null;
         }
         if (replica == null) {
@@ -107,10 +112,21 @@ public final class EndpointPool {
         }
       }
       gone.addAll(byTask.values());
+      former.addAll(moved);
+      for (var each : former) {
+        var now = kept.get(each.taskId);
+        if (now == null) {
+          gone.add(each);
+        } else {
+          each.endpoint = now.endpoint;
+        }
+      }
+      former.removeIf(each -> each.sessions.isEmpty() || !kept.containsKey(each.taskId));
       byTask.clear();
       byTask.putAll(kept);
       ready = List.copyOf(nowReady);
     }
+    moved.forEach(replica -> sessionsOf(replica).forEach(session -> session.moved(replica)));
     for (var replica : gone) {
       for (var session : sessionsOf(replica)) {
         session.evict(replica);

@@ -9,6 +9,10 @@ public interface Session {
   /// Leaves a removed replica. Any thread may call this; it returns at once.
   void evict(Replica replica);
 
+  /// Hears that the replica's task has migrated. An established TCP connection goes on through the
+  /// old address. Any thread may call this; it returns at once.
+  default void moved(Replica replica) {}
+
   /// Hears that the replica's node is probably dead, and that another replica is ready. Any thread
   /// may call this; it returns at once.
   default void suspect(Replica replica) {}

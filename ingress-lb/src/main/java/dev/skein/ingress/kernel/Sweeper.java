@@ -3,12 +3,15 @@ package dev.skein.ingress.kernel;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.PortKey;
 import dev.skein.ingress.kernel.Conntrack.Flows;
 import dev.skein.ingress.kernel.Conntrack.Route;
+import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -41,6 +44,11 @@ final class Sweeper {
 
   // All guarded by this.
   private final Map<String, Drain> drains = new HashMap<>();
+
+  /// The TCP routes to the earlier addresses of tasks that have migrated, each with its task's
+  /// present endpoint. The old node relays their connections.
+  private final Map<Route, Endpoint> former = new HashMap<>();
+
   private boolean changing;
   private boolean due;
 
@@ -53,6 +61,7 @@ final class Sweeper {
 
   /// Takes a table that the kernel does not have yet. Call [#written] next.
   synchronized void expect(EndpointTable next) {
+    noteMigrations(next);
     table = next;
     changing = true;
     if (!drains.isEmpty()) {
@@ -61,6 +70,33 @@ final class Sweeper {
           .filter(Endpoint::ready)
           .forEach(each -> drains.remove(each.taskId()));
     }
+  }
+
+  private void noteMigrations(EndpointTable next) {
+    var before = new HashMap<PortKey, List<Endpoint>>();
+    table.ports().forEach(port -> before.put(port.key(), port.endpoints()));
+    for (var port : next.ports()) {
+      var old = before.remove(port.key());
+      if (old == null
+          || port.key().protocol() != Protocol.PROTOCOL_TCP
+          || old.equals(port.endpoints())) {
+        continue;
+      }
+      var now = new HashMap<String, Endpoint>();
+      port.endpoints().forEach(each -> now.put(each.taskId(), each));
+      for (var each : old) {
+        var present = now.get(each.taskId());
+        if (present != null && !present.host().equals(each.host())) {
+          former.put(new Route(port.key(), PortChain.target(each, config.address())), each);
+        }
+      }
+      for (var route : List.copyOf(former.keySet())) {
+        if (route.port().equals(port.key())) {
+          former.computeIfPresent(route, (_, was) -> now.get(was.taskId()));
+        }
+      }
+    }
+    former.keySet().removeIf(route -> before.containsKey(route.port()));
   }
 
   /// Notes that the kernel follows the table, and asks for a sweep.
@@ -122,9 +158,9 @@ final class Sweeper {
   }
 
   /// The endpoints behind the ports of these routes.
-  private Map<Route, Endpoint> endpoints(Set<Route> routes) {
+  private synchronized Map<Route, Endpoint> endpoints(Set<Route> routes) {
     var ports = routes.stream().map(Route::port).collect(Collectors.toSet());
-    var endpoints = new HashMap<Route, Endpoint>();
+    var endpoints = new HashMap<>(former);
     for (var port : table.ports()) {
       if (ports.contains(port.key())) {
         for (var each : port.endpoints()) {

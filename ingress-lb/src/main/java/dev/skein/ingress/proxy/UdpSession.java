@@ -56,6 +56,11 @@ final class UdpSession implements Session {
   }
 
   @Override
+  public void moved(Replica former) {
+    evict(former);
+  }
+
+  @Override
   public @Nullable InetAddress affinity() {
     return listener.affinity(client);
   }

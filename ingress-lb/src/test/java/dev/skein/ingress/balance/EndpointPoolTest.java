@@ -135,12 +135,14 @@ class EndpointPoolTest {
   }
 
   @Test
-  void aTaskThatCameBackElsewhereIsAnotherReplica() {
+  void aMigratedTaskKeepsItsSessionsUntilItIsRemoved() {
     update(endpoints(1));
     choose(List.of(), 0);
     update(List.of(new Endpoint("t0", "127.0.0.9", 9, Endpoint.State.READY)));
-    assertThat(evicted).containsExactly("t0");
+    assertThat(evicted).isEmpty();
     assertThat(choose(List.of(), 0).address.getPort()).isEqualTo(9);
+    update(List.of());
+    assertThat(evicted).containsExactly("t0", "t0");
   }
 
   private List<Replica> chosen(int count, long now) {

@@ -11,9 +11,12 @@ import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.TrafficPolicy;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
+import java.net.Socket;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -193,6 +196,28 @@ class BothMeshesTest {
               PortOptions.getDefaultInstance(), ready, (i % 2 == 0 ? far : near).draining()));
       assertThat(site.first.ask()).startsWith(ready.taskId());
     }
+  }
+
+  @Test
+  void aConnectionStaysAtTheOldAddressOfAMigratedTaskAndHoldsUpItsDrain() throws IOException {
+    site.apply(far);
+    var moved = new Endpoint("far", near.host(), near.port(), near.state(), near.inside());
+    try (var socket = site.outside.call(() -> new Socket(site.first.address, Site.PORT))) {
+      socket.setSoTimeout(60_000);
+      var answers = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
+      assertThat(answers.readLine()).startsWith("far");
+      site.apply(moved);
+      assertThat(site.first.ask()).startsWith("near");
+
+      // The end of an idle task's drain shows that a sweep has run.
+      var idle = new Endpoint("idle", far.host(), 9, Endpoint.State.DRAINING, far.inside());
+      site.apply(moved.draining(), idle);
+      Await.until("a sweep", () -> site.first.drained.contains("idle"));
+      socket.getOutputStream().write("still there\n".getBytes(US_ASCII));
+      assertThat(answers.readLine()).isEqualTo("still there");
+      assertThat(site.first.drained).doesNotContain("far");
+    }
+    Await.until("the drain ends", () -> site.first.drained.contains("far"));
   }
 
   @Test

@@ -221,7 +221,8 @@ public final class Fabric {
     locked(
         () -> {
           requireAttached(sandbox);
-          var links = sandbox.namespace().links().stream().filter(Relay.PREVIOUS::equals);
+          var links =
+              sandbox.namespace().links().stream().filter(name -> name.startsWith(Relay.PREVIOUS));
           Sandbox.deleteLinks(sandbox.namespace(), links.toList());
           var record = sandbox.record().toBuilder();
           record.getGuestBuilder().clearPrevious();

@@ -1,5 +1,6 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Guest;
 import java.io.IOException;
@@ -55,32 +56,41 @@ record Relay(String link, Guest.Relay end) {
     var namespace = sandbox.namespace();
     var own = address(vni());
     var far = farAddress();
-    if (!namespace.links().contains(link)) {
-      node.host()
-          .ip(
-              List.of(
-                  "link add %s address %s mtu 1500 netns %s type vxlan id %d dstport %d local %s nolearning"
-                      .formatted(
-                          link,
-                          CommandWords.mac(own),
-                          namespace.file(),
-                          vni(),
-                          port,
-                          node.tunnelAddress())));
+    var tunnel = peer().isLoopbackAddress() ? link + "vx" : link;
+    var present = namespace.links();
+    if (!present.contains(tunnel)) {
+      var command =
+          "link add %s mtu 1500 netns %s type vxlan id %d dstport %d local %s nolearning"
+              .formatted(tunnel, namespace.file(), vni(), port, node.tunnelAddress());
+      node.host().ip(List.of(command));
+    }
+    if (!tunnel.equals(link) && !present.contains(link)) {
+      addDetour(namespace, tunnel);
     }
     namespace.bridge(
         List.of(
             "fdb replace %s dev %s dst %s vni %d self permanent"
-                .formatted(CommandWords.mac(far), link, peer().getHostAddress(), vni() ^ 1)));
+                .formatted(CommandWords.mac(far), tunnel, peer().getHostAddress(), vni() ^ 1)));
     namespace.disableIpv6(link);
     var guest = Networks.bare(sandbox.record().getGuest().getCards(0).getAddresses(0));
     namespace.ip(
         List.of(
             "address replace %s peer %s dev %s".formatted(own, far, link),
-            "link set %s up".formatted(link),
+            "link set %s address %s up".formatted(link, CommandWords.mac(own)),
             "neigh replace %s lladdr %s dev %s".formatted(far, CommandWords.mac(far), link),
             link.equals(NEXT)
                 ? "route replace %s via %s table %d".formatted(guest, far, GuestRules.TO_GUEST)
                 : "route replace default via %s table %d".formatted(far, GuestRules.RELAYED)));
+  }
+
+  /// Between nodes that share a kernel, VXLAN hands a packet over with the sender's route and
+  /// conntrack entry. A veth pair clears them.
+  private void addDetour(Namespace namespace, String tunnel) throws IOException {
+    namespace.sysctl("net.bridge.bridge-nf-call-iptables", "0");
+    namespace.ip(
+        List.of(
+            "link add %sbr up type bridge forward_delay 0".formatted(link),
+            "link set %s master %sbr up".formatted(tunnel, link),
+            "link add %1$sve master %1$sbr up type veth peer name %1$s".formatted(link)));
   }
 }

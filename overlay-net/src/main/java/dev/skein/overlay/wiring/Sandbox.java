@@ -218,7 +218,7 @@ public final class Sandbox {
     if (namespace.exists()) {
       deleteLinks(
           namespace,
-          namespace.links().stream().filter(name -> name.matches("(eth|gw)\\d+")).toList());
+          namespace.links().stream().filter(name -> name.matches("(eth|gw)\\d+(vx|br)?")).toList());
     }
     deleteFiles();
   }

@@ -140,7 +140,7 @@ public final class Fabric {
     if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
       sandbox.guard(false);
       GuestLinks.plug(sandbox);
-      plugRelays(sandbox);
+      plugRelay(sandbox);
     }
     locked(() -> plug(sandbox, known.isPresent()));
     sandbox.serve(tableOf(sandbox), false);
@@ -207,12 +207,13 @@ public final class Fabric {
         });
   }
 
-  /// Thread-safe for different tasks.
-  void plugRelays(Sandbox sandbox) throws IOException {
+  /// Makes a guest's latest relay, if it has one. Thread-safe for different tasks.
+  void plugRelay(Sandbox sandbox) throws IOException {
     applyHostRules(false);
     sandbox.guard(false);
-    for (var relay : Relay.of(sandbox.record().getGuest())) {
-      relay.plug(node, sandbox, table.get().port());
+    var relays = Relay.of(sandbox.record().getGuest());
+    if (!relays.isEmpty()) {
+      relays.getLast().plug(node, sandbox, table.get().port());
     }
   }
 

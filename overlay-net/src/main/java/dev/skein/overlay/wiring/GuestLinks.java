@@ -37,6 +37,12 @@ final class GuestLinks {
   /// The record's guest with its cards and search domains. Card N belongs to link N.
   static Guest complete(Underlay node, SandboxRecord task) throws IOException {
     var guest = task.getGuest().toBuilder().clearCards();
+    if (guest.hasPrevious()) {
+      // An invalid address in a record would break the rules of the whole node.
+      guest
+          .getPreviousBuilder()
+          .setPeer(CommandWords.address(guest.getPrevious().getPeer()).getHostAddress());
+    }
     for (var link : task.getLinksList()) {
       describe(guest.addCardsBuilder().setMtu(node.mtu(link.getNetwork())), link);
     }

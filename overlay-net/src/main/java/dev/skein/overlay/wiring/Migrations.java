@@ -22,7 +22,7 @@ public final class Migrations {
   private static final Logger LOG = LoggerFactory.getLogger(Migrations.class);
 
   /// A relay ends when its other end has not answered in this many repairs in a row.
-  private static final int MISSES_MAX = 60;
+  private static final int MISSES_MAX = 24;
 
   /// A connection to a closed port at a relay's other end, and the misses before it.
   private record Probe(SocketChannel channel, int misses) {}
@@ -79,7 +79,7 @@ public final class Migrations {
     }
     var relay = fabric.sandbox(id);
     if (relay.isPresent()) {
-      fabric.plugRelays(relay.get());
+      fabric.plugRelay(relay.get());
     }
   }
 
@@ -111,9 +111,10 @@ public final class Migrations {
       }
       var channel = sandbox.namespace().call(SocketChannel::open);
       probes.put(sandbox.id(), new Probe(channel, misses));
-      var far = new Relay(Relay.NEXT, guest.getNext()).farAddress();
-      channel.configureBlocking(false);
-      channel.connect(new InetSocketAddress(far, NetworkDoctor.CLOSED_PORT));
+      var relay = new Relay(Relay.NEXT, guest.getNext());
+      // Without the link this fails, and no probe takes the default route.
+      channel.bind(new InetSocketAddress(relay.ownAddress(), 0)).configureBlocking(false);
+      channel.connect(new InetSocketAddress(relay.farAddress(), NetworkDoctor.CLOSED_PORT));
     } else if (open.stream().noneMatch(flow -> flow.getMark() == GuestRules.RELAYED)) {
       fabric.unplugPrevious(sandbox);
     }

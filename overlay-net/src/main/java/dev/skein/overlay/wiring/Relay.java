@@ -41,6 +41,10 @@ record Relay(String link, Guest.Relay end) {
     return CommandWords.address(end.getPeer());
   }
 
+  String ownAddress() {
+    return address(vni());
+  }
+
   /// The other end's address on the link.
   String farAddress() {
     return address(vni() ^ 1);
@@ -54,7 +58,7 @@ record Relay(String link, Guest.Relay end) {
   /// Ethernet whatever the path's, because open connections have agreed on their segment size.
   void plug(Underlay node, Sandbox sandbox, int port) throws IOException {
     var namespace = sandbox.namespace();
-    var own = address(vni());
+    var own = ownAddress();
     var far = farAddress();
     var tunnel = peer().isLoopbackAddress() ? link + "vx" : link;
     var present = namespace.links();

@@ -124,7 +124,8 @@ final class MigrationAsRootTest {
     var published = connect(machine, h1.address(), 18_081, guest.inside, 81);
 
     switchOver(h1, h2, h2.attach(request.arriving("job", h1.address())), "job");
-    new Connection(published.server, published.client).requireOpen();
+    // The guest sends first.
+    new Connection(/* client= */ published.server, /* server= */ published.client).requireOpen();
 
     guest.pause();
     h2.networks.detach("vm.1");

@@ -31,6 +31,9 @@ public final class Vms {
   /// The beginning of the labels by which an image describes its hardware.
   public static final String LABEL = "dev.skein.vm.";
 
+  /// The group of tap devices and of QEMU. Some kernels let only root open a tap without one.
+  public static final int TAP_GROUP = 1_899_999_999;
+
   public static final int CPUS_MAX = 255;
   public static final long MEMORY_MIN = 32L << 20;
   public static final long MEMORY_MAX = 4L << 40;

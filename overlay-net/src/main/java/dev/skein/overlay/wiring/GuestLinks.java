@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.model.Cidr;
 import dev.skein.model.Networks;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.IpamConfig;
@@ -104,7 +105,7 @@ final class GuestLinks {
     var ipv6 = new ArrayList<String>();
     for (var card : sandbox.record().getGuest().getCardsList()) {
       var tap = card.getTap();
-      ipv4.add("tuntap add %s mode tap vnet_hdr".formatted(tap));
+      ipv4.add("tuntap add %s mode tap vnet_hdr group %d".formatted(tap, Vms.TAP_GROUP));
       ipv4.add("link set %s address %s mtu %d up".formatted(tap, ROUTER_MAC, card.getMtu()));
       for (var text : card.getAddressesList()) {
         var isIpv4 = Cidr.parse(text).isIpv4();

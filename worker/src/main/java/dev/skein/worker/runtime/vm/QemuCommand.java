@@ -176,7 +176,7 @@ final class QemuCommand {
 
   void network(List<GuestCard> taps) {
     if (!taps.isEmpty()) {
-      jail.addAll(List.of("-d", "/dev/net/tun"));
+      jail.addAll(List.of("-d", "/dev/net/tun", "-g", Integer.toString(Vms.TAP_GROUP)));
     }
     for (var index = 0; index < taps.size(); index++) {
       var tap = taps.get(index);

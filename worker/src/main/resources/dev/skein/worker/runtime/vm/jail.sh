@@ -1,7 +1,7 @@
 # Becomes QEMU, as a user without capabilities in a root that has only the system's programs. Runs as root in a mount
 # namespace of its own.
 #
-#   jail.sh DIRECTORY UID [-d DEVICE | -r FILE | -w FILE]... -- COMMAND...
+#   jail.sh DIRECTORY UID [-d DEVICE | -g GROUP | -r FILE | -w FILE]... -- COMMAND...
 #
 # The files become the descriptors 10, 11 and so on, so their owners and modes don't matter and never change. Descriptor 3
 # is the task's standard output. Descriptor 4 keeps the seed, if it is given by -s, readable for the daemon.
@@ -24,10 +24,12 @@ for path in /bin /lib /lib64 /etc/ld.so.cache; do
   fi
 done
 devices=()
+groups=--clear-groups
 next=10
 while [ "$1" != -- ]; do
   case $1 in
     -d) copies+=("$2") devices+=("$root$2") ;;
+    -g) groups=--groups=$2 ;;
     -r) eval "exec $((next++))<\"\$2\"" ;;
     -w) eval "exec $((next++))<>\"\$2\"" ;;
     -s) exec 4<"$2" ;;
@@ -44,5 +46,5 @@ cp -a --parents "${copies[@]}" "$root"
 [ ${#devices[@]} = 0 ] || chown "$uid" "${devices[@]}"
 umask 077
 exec 3>&1
-exec chroot "$root" setpriv --reuid="$uid" --regid="$uid" --clear-groups --inh-caps=-all --bounding-set=-all \
+exec chroot "$root" setpriv --reuid="$uid" --regid="$uid" "$groups" --inh-caps=-all --bounding-set=-all \
   --no-new-privs -- "$@"

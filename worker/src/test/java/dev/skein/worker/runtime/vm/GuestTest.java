@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
@@ -169,7 +170,7 @@ class GuestTest {
     try {
       namespace.ip(
           List.of(
-              "tuntap add tap0 mode tap vnet_hdr",
+              "tuntap add tap0 mode tap vnet_hdr group " + Vms.TAP_GROUP,
               "address add 10.9.0.1/24 dev tap0",
               "link set tap0 up"));
       dhcp =

@@ -34,6 +34,9 @@ final class DiskConverter {
     String source;
     try {
       format.check(disk);
+      if (format == DiskFormat.VMDK && disk.read(DiskFormat.SECTOR, 1)[0] == 0) {
+        throw disk.refusal("it is one extent of a disk: import the descriptor that names it");
+      }
       source =
           source(format == DiskFormat.VMDK_DESCRIPTOR ? rewritten(disk, folder) : disk, format);
     } catch (IllegalArgumentException e) {

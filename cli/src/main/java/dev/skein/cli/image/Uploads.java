@@ -140,12 +140,14 @@ final class Uploads {
   /// Sends a whole image to a node that is no manager.
   synchronized void load(String name, PackedImage image) throws IOException {
     var meter = begin(name, image.blobs());
+    // The node unpacks it before it answers: a second more for each 8 MiB.
+    var seconds = COMMIT_SECONDS + (int) (meter.total >> 23);
     EngineClient.Content archive =
         out -> ArchiveWriter.write(List.of(image), "", meter.counting(out));
     var _ =
         connected()
             .untyped()
-            .patiently(COMMIT_SECONDS, () -> client.transmit("POST", "/images/load", archive));
+            .patiently(seconds, () -> client.transmit("POST", "/images/load", archive));
   }
 
   private Meter begin(String name, List<Blob> blobs) throws IOException {

@@ -183,6 +183,20 @@ class ImporterTest {
     assertThat(imported("chunks.ova")).isEqualTo(image);
   }
 
+  /// VMware and VirtualBox write the place of the tables into a footer, and qemu-img does not.
+  @Test
+  void aStreamWithAFooterIsReadWithinItsOva() throws IOException {
+    ova();
+    var end = Files.size(files.resolve("machine.vmdk"));
+    sh("head -c 512 machine.vmdk >header; truncate -s +1536 machine.vmdk");
+    patch("machine.vmdk", end, "01000000000000000000000003");
+    write("machine.vmdk", end + 512, Files.readAllBytes(files.resolve("header")));
+    patch("machine.vmdk", 56, "ffffffffffffffff");
+    sh("tar -cf machine.ova machine.vmdk machine.ovf");
+    imported("machine.ova");
+    assertHasTheDisk();
+  }
+
   @Test
   void furtherDisksGetLayersOfTheirOwn() throws IOException {
     ova();
@@ -312,6 +326,8 @@ class ImporterTest {
     sh(
         "printf 'VMA\\0' >vma; echo hello >text; mkdir Ref:1; touch ova.xml Ref:1/0; tar -cf xva"
             + " ova.xml Ref:1");
+    convert("vmdk -o subformat=twoGbMaxExtentSparse", "a.vmdk");
+    assertRefused("a-s001.vmdk", "import the descriptor");
     assertRefused("vma", "vma extract");
     assertRefused("xva", "XVA");
     assertRefused("text", "--format raw");

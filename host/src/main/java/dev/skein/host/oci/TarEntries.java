@@ -108,7 +108,8 @@ public final class TarEntries {
         records.clear();
         parse(text(data, size), records);
       } else if (header.isGNULongNameEntry() || header.isGNULongLinkEntry()) {
-        records.put(header.isGNULongNameEntry() ? "path" : "linkpath", text(data, size).trim());
+        records.put(
+            header.isGNULongNameEntry() ? "path" : "linkpath", text(data, size).split("\0", 2)[0]);
       } else if (!header.isGlobalPaxHeader()) {
         records.putIfAbsent("path", header.getName());
         if (!header.getLinkName().isEmpty()) {

@@ -233,7 +233,8 @@ record ImagePull(
             "diff.v1.Diff/Apply",
             ApplyRequest.newBuilder().setDiff(packed).addAllMounts(mounts).build(),
             ApplyResponse.getDefaultInstance(),
-            Containerd.LATER);
+            // A second more for each 8 MiB, as a layer may be a machine's disk.
+            Containerd.LATER.plusSeconds(Math.min(packed.getSize(), 1L << 40) >> 23));
     if (!applied.getApplied().getDigest().equals(unpacked)) {
       throw new IOException(
           "%s: the layer %s is not what the image says".formatted(name, packed.getDigest()));

@@ -198,10 +198,13 @@ final class VmRules {
     }
     if (!options.getSubpath().isEmpty()
         || !options.getSeedImage().isEmpty()
+        || options.getDriverConfig().getOptionsCount() > 0
         || mount.hasBindOptions()
         || mount.hasTmpfsOptions()
         || mount.hasImageOptions()) {
-      throw invalid("the disk %s can't have a subpath, a seed or another type's options", target);
+      throw invalid(
+          "the disk %s can't have a subpath, a seed, driver options or another type's options",
+          target);
     }
     if (isKept && mount.getReadOnly()) {
       throw invalid("the kept disk can't be read-only: without it, the guest's writes are dropped");

@@ -12,6 +12,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.runtime.container.ContainerLab;
 import dev.skein.worker.sandbox.Guest;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
@@ -115,6 +116,25 @@ class VmRuntimeTest {
     assertThatThrownBy(() -> lab.run(task("other", stays, "", small)))
         .isInstanceOf(RuntimeRejection.class)
         .hasMessageContaining("volume root keeps changes to the image");
+  }
+
+  @Test
+  void aGuestWaitsWhileTheDiskIsFull() throws Exception {
+    var spec = task("full", ends, "", volume("full", "/", 0));
+    var prepared = lab.fetch(spec).prepare(spec);
+    var data = data("full").toString();
+    // The empty layer fits, and no cluster more.
+    Programs.run("mount", List.of("mount", "-t", "tmpfs", "-o", "size=200k", "full", data), "");
+    try {
+      var running = prepared.start(Provisions.of(null));
+      ContainerLab.await(() -> lab.runtime().warnings().toString().contains("disk is full"));
+      assertThat(lab.lines("full")).isEmpty();
+      Programs.run("mount", List.of("mount", "-o", "remount,size=2m", data), "");
+      assertThat(exitOf(running).code()).isZero();
+      assertThat(lab.lines("full")).containsExactly("1");
+    } finally {
+      Programs.run("umount", List.of("umount", "--lazy", data), "");
+    }
   }
 
   @Test

@@ -79,6 +79,7 @@ public final class ExecCommand {
     config.addProperty("AttachStdout", true);
     if (tty) {
       context.err().println("Press " + keys.names() + " to detach.");
+      context.err().flush();
     }
     int code = connect(context, arguments, config, tty, tty ? keys::copy : ALL, List.of());
     if (tty) {

@@ -201,7 +201,7 @@ class GuestTest {
     var hardware =
         """
         memory_bytes: 536870912 ssh_keys: '%s me'
-        user_data: '#cloud-config\\nlocale: false\\nresize_rootfs: false\\nssh_genkeytypes: [ed25519]\\n'
+        user_data: '#cloud-config\\nlocale: "false"\\nresize_rootfs: false\\nssh_genkeytypes: [ed25519]\\n'
           'runcmd: [echo once >>/count]\\nbootcmd: [echo boot >>/count]\\n'
         """
             .formatted(key);

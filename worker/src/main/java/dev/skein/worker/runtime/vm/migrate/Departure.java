@@ -153,6 +153,8 @@ final class Departure implements AutoCloseable {
 
   /// Copies one disk after the other, so that each may have the job's whole rate.
   void mirror(Consumer<VolumeProgress> progress) throws IOException, InterruptedException {
+    // Loads the classes, so that the call in the pause is quick.
+    var _ = parts.network().exportFlows(machine.id());
     do {
       // The target has no port without a report. The leader limits this wait.
       progress.accept(VolumeProgress.newBuilder().setActivity("waiting for the target").build());

@@ -2,6 +2,7 @@ package dev.skein.worker.agent;
 
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.AssignedTask;
@@ -439,7 +440,8 @@ public final class AgentCore {
               mesh.table(
                   endpoint -> {
                     var task = tasks.get(endpoint.getTaskId());
-                    return task != null && isDead(task);
+                    // A machine that has left this node may run on another.
+                    return task != null && isDead(task) && !(task.gone() && Vms.isVm(task.spec()));
                   })));
     }
     if (sessionHasMesh && unconfirmedRouting != 0) {

@@ -24,6 +24,7 @@ import com.google.protobuf.Duration;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Task;
@@ -233,6 +234,47 @@ public final class TaskMachineTest {
 
     assertThat(step.task().state()).isEqualTo(TASK_STATE_STARTING);
     assertThat(step.effects()).containsExactly(START);
+  }
+
+  private static AssignedTask migrated(TaskState desired) {
+    var assigned = task(TASK_STATE_RUNNING, desired).toBuilder();
+    assigned
+        .getTaskBuilder()
+        .setMigrationId("job")
+        .getStatusBuilder()
+        .getHealthBuilder()
+        .setStatus(HealthState.HEALTH_STATE_HEALTHY);
+    assigned
+        .getSpecBuilder()
+        .getContainerSpecBuilder()
+        .getHealthcheckBuilder()
+        .addTest("CMD")
+        .addTest("true");
+    return assigned.build();
+  }
+
+  @Test
+  void aTaskThatHasMigratedIsTakenOverAndStaysHealthy() {
+    var arrived = TaskMachine.assigned(migrated(TASK_STATE_RUNNING), NOW);
+    assertThat(arrived.effects()).containsExactly(TaskEffect.TAKE_OVER);
+    assertThat(TaskMachine.recovered(arrived.task(), null, NOW).effects())
+        .containsExactly(TaskEffect.TAKE_OVER);
+
+    var taken = on(arrived.task(), new TaskEvent.Started(7, List.of()));
+    assertThat(taken.state()).isEqualTo(TASK_STATE_RUNNING);
+    assertThat(taken.status().getHealth().getStatus()).isEqualTo(HealthState.HEALTH_STATE_HEALTHY);
+    assertThat(taken.status().getContainerStatus().getPid()).isEqualTo(7);
+    assertThat(taken.wakeAt()).as("its next probe").isAfter(NOW);
+    assertThat(on(arrived.task(), new TaskEvent.StartFailed("gone")).state())
+        .isEqualTo(TASK_STATE_FAILED);
+  }
+
+  @Test
+  void aTaskThatIsStoppedAsItMigratesHasNotEndedUntilItsGuestHas() {
+    var arrived = TaskMachine.assigned(migrated(TASK_STATE_SHUTDOWN), NOW).task();
+    var step = TaskMachine.on(arrived, new TaskEvent.Started(7, List.of()), NOW);
+    assertThat(step.task().state()).isEqualTo(TASK_STATE_RUNNING);
+    assertThat(step.effects()).containsExactly(STOP);
   }
 
   @Test

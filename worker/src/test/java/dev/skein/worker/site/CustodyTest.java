@@ -1,0 +1,32 @@
+package dev.skein.worker.site;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.worker.site.Custody.News;
+import dev.skein.worker.site.Custody.Stage;
+import dev.skein.worker.site.Custody.Verdict;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class CustodyTest {
+  @ParameterizedTest
+  @CsvSource(
+      textBlock =
+          """
+          # stage,  INTERRUPTED, UNORDERED, FAILED,   SWITCHED
+          OWNED,    LEAVE,       LEAVE,     LEAVE,    LEAVE
+          SENDING,  CONTINUE,    CONTINUE,  CONTINUE, KILL
+          RELEASED, LEAVE,       LEAVE,     CONTINUE, KILL
+          WAITING,  KILL,        KILL,      KILL,     KILL
+          COMPLETE, LEAVE,       KILL,      KILL,     CONTINUE
+          """)
+  void onlyNewsOfItsOwnJobDecidesAboutAGuest(
+      Stage stage, Verdict interrupted, Verdict unordered, Verdict failed, Verdict switched) {
+    var custody = new Custody(stage, "job");
+    assertThat(Stream.of(News.values()).map(news -> custody.on(news, "job")))
+        .containsExactly(interrupted, unordered, failed, switched);
+    assertThat(Stream.of(News.values()).map(news -> custody.on(news, "earlier")))
+        .containsOnly(Verdict.LEAVE);
+  }
+}

@@ -182,7 +182,8 @@ public final class DaemonCommand implements CommandProvider {
         genericResources(arguments),
         dockerSocket(context, arguments),
         arguments.is("allow-privileged"),
-        arguments.is("allow-emulation"),
+        arguments.is("allow-emulation")
+            || "1".equals(context.environment().get("SKEIN_ALLOW_EMULATION")),
         requireNonNullElse(
             arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
         requireNonNullElse(arguments.get("transfer-rate", Long.class), 0L),

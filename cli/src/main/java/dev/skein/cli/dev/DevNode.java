@@ -163,7 +163,6 @@ public record DevNode(String name, String address, Path directory) {
             socket().toString(),
             "--data-root",
             data().toString(),
-            "--allow-emulation",
             "--hostname",
             name));
     if (Files.exists(optionsFile())) {
@@ -176,6 +175,8 @@ public record DevNode(String name, String address, Path directory) {
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()))
             .redirectErrorStream(true);
     builder.environment().remove("SKEIN_HOST");
+    // Not the flag: the launcher may be an earlier release's, which would refuse it.
+    builder.environment().put("SKEIN_ALLOW_EMULATION", "1");
     builder.environment().putAll(ownEnvironment());
     var process = builder.start();
     ProcessStamp.write(processFile(), process.toHandle());

@@ -27,13 +27,9 @@ final class MigrationSteps {
 
   private MigrationSteps() {}
 
-  /// Plans the next step of a job that has not switched.
+  /// Plans the next step of a job that has not switched, and has its task and its nodes.
   static void plan(ClusterState state, VolumeJob job, Instant now, Plan.Builder plan) {
-    var loss = Migrations.loss(state, job);
-    if (loss != null) {
-      plan.update(VolumeJobs.failed(job, loss, now));
-      return;
-    }
+
     var task = Objects.requireNonNull(state.task(job.getTaskId()));
     var phase = job.getPhase();
     if (phase == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING) {

@@ -124,13 +124,11 @@ public final class VolumeJobPlanner implements Planner {
         switchOver(job);
         return;
       }
-      if (Migrations.is(job)) {
-        MigrationSteps.plan(state, job, now, plan);
-        return;
-      }
-      var reason = loss(job);
+      var reason = Migrations.is(job) ? Migrations.loss(state, job) : loss(job);
       if (reason != null) {
         fail(job, reason);
+      } else if (Migrations.is(job)) {
+        MigrationSteps.plan(state, job, now, plan);
       } else if (job.getPhase() == VOLUME_JOB_PHASE_COPYING) {
         copying(job);
       } else {

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceCapacity;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.math.BigDecimal;
@@ -23,7 +24,7 @@ import java.util.function.ToLongFunction;
 /// Pure; lives for one report.
 final class ServiceAdvice {
   private static final long NANO_CPUS_MIN = 10_000_000;
-  private static final long MEBIBYTES_MIN = 16;
+  private static final long MEMORY_MIN = 16 << 20;
   private static final MathContext ROUNDED_UP = new MathContext(2, RoundingMode.CEILING);
 
   /// A reservation that is off by less than this share is not worth replacing tasks.
@@ -71,7 +72,7 @@ final class ServiceAdvice {
     if (!report.lack(profile).isEmpty()) {
       return row.setRemark(report.lack(profile)).build();
     }
-    recommend(row, figures, limits);
+    recommend(row, figures, limits, leastMemory(service.getSpec().getTaskTemplate()));
     if (differs(row, Resources::getNanoCpus) || differs(row, Resources::getMemoryBytes)) {
       var obstacle = obstacle(service);
       row.setObstacle(
@@ -105,10 +106,16 @@ final class ServiceAdvice {
     return limit > 0 ? Math.min(limit, size) : size;
   }
 
-  private void recommend(ServiceCapacity.Builder row, Measured.Figures figures, Resources limits) {
+  /// A guest may take all of its memory at any time, however little it has touched so far.
+  private static long leastMemory(TaskSpec spec) {
+    return Vms.isVm(spec) ? Vms.hardware(spec).getMemoryBytes() : MEMORY_MIN;
+  }
+
+  private void recommend(
+      ServiceCapacity.Builder row, Measured.Figures figures, Resources limits, long leastMemory) {
     var cpus = Math.max(NANO_CPUS_MIN, withMargin(figures.usualCpus() * 1e9));
     var mebibytes = withMargin(figures.peak().getMemoryBytes() / (1 << 20));
-    var memory = Math.max(MEBIBYTES_MIN, mebibytes) << 20;
+    var memory = Math.max(leastMemory, mebibytes << 20);
     var remarks = new ArrayList<String>();
     row.getRecommendedBuilder()
         .setNanoCpus(capped(cpus, limits, Resources::getNanoCpus, "CPU", remarks))

@@ -112,6 +112,21 @@ class ReportTest {
   }
 
   @Test
+  void aMachineReservesAtLeastItsGuestsMemory() {
+    world.change(
+        ChangeSets.update(
+            world.state().cluster().toBuilder().setFeatureLevel(Features.PROGRAM).build()));
+    nodes("a");
+    var idle = World.replicated("idle", 0);
+    idle.getTaskTemplateBuilder().setRuntime("vm").getVmBuilder().setMemoryBytes(4096 * MIB);
+    service(idle, 0, 300);
+    service(idle.setName("full"), 0, 4200);
+
+    assertThat(row("idle").getRecommended()).isEqualTo(resources(0.01, 4096));
+    assertThat(row("full").getRecommended()).isEqualTo(resources(0.01, 4900));
+  }
+
+  @Test
   void littleDataOrLittleDifferenceChangesNothing() {
     nodes("a");
     var close = World.replicated("close", 1);

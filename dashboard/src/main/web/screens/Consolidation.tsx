@@ -146,7 +146,16 @@ function Moves({ plan: { Moves, VolumeBytes } }: { plan: Plan }): VNode {
         rows={Moves}
         keyOf={(_, index) => index}
         columns={[
-          { title: "Replica", cell: (move) => <Named name={move.Replica} below={move.Move?.Volumes?.join(", ")} /> },
+          {
+            title: "Replica",
+            cell: (move) => (
+              <Named
+                name={move.Replica}
+                tag={move.Move?.Live ? "migrates live" : undefined}
+                below={move.Move?.Volumes?.join(", ")}
+              />
+            ),
+          },
           { title: "From", cell: (move) => move.From },
           { title: "To", cell: (move) => move.To },
           {
@@ -171,8 +180,8 @@ function Apply({ plan, words, minHistory }: { plan: Plan; words: string[]; minHi
         done="The consolidation has begun."
       >
         <p>
-          The leader plans again, pauses the nodes, and empties one after the other. A replica with volumes stops for a
-          moment. Other replicas start on their new node first.
+          The leader plans again, pauses the nodes, and empties one after the other. A virtual machine migrates live if
+          it can. Any other replica with volumes stops for a moment. The rest start on their new node first.
         </p>
       </Form>
     </Action>

@@ -78,7 +78,7 @@ function Following({ id }: { id: string }): VNode {
             <p>
               From {row.Source} to {row.Target}. Closing this dialog does not stop the job.
             </p>
-            <div role="status">
+            <div class="phase" role="status">
               <Phase row={row} />
             </div>
           </Fragment>

@@ -141,7 +141,7 @@ function Jobs(): VNode {
                   title: "Job",
                   cell: ({ Job, Task }) => (
                     <Named
-                      name={`${capital(Job?.Type ?? "")} ${[Task, ...(Job?.Volumes ?? [])].filter(Boolean).join(", ")}`}
+                      name={`${capital(Job?.Type ?? "")} ${[Task, Job?.Volumes?.join(", ")].filter(Boolean).join(" with ")}`}
                       below={Job?.ID}
                     />
                   ),
@@ -161,7 +161,8 @@ function Jobs(): VNode {
 
 export function Phase({ row: { Job, Progress } }: { row: Job }): VNode {
   const { Activity = "", BytesDone = 0, BytesTotal = 0 } = Progress ?? {};
-  const phase = Job?.Phase;
+  // A machine does not stop in that phase of its migration.
+  const phase = Job?.Type === "migration" && Job.Phase === "stopping" ? "copying" : Job?.Phase;
   return (
     <>
       <Status condition={phase === "done" ? "healthy" : phase === "failed" ? "failing" : "changing"} text={phase} />

@@ -489,6 +489,9 @@ public final class WorkerNode implements AutoCloseable {
     closed = true;
     local.close();
     volumes.close();
+    if (leaving) {
+      migrator.removeIncoming();
+    }
     migrator.close();
     transfers.close();
     engine.close();

@@ -49,12 +49,12 @@ public enum Step {
   LEAVE,
   /// Gets the image and the volumes' files, and starts a machine that waits for the guest.
   RECEIVE,
-  /// The first part of [#COMPLETE], which takes too long for the guest's pause.
+  /// The first part of [#COMPLETE].
   SYNC,
+  /// The rest of [#COMPLETE], which also comes before the pause. The disks lag until the next step.
+  MARK,
   /// Waits until the machine has the guest's last state, and its disks are flushed.
   AWAIT_GUEST,
-  /// The rest of [#COMPLETE].
-  MARK,
   /// Continues the guest, unless the agent has done so.
   CONTINUE,
   /// Waits until the agent has the task, and gives it the volumes.
@@ -115,7 +115,7 @@ public enum Step {
   private static List<Step> ofArrival(VolumeJob job) {
     return switch (job.getPhase()) {
       case VOLUME_JOB_PHASE_COPYING -> List.of(RESERVE, RECEIVE, SYNC);
-      case VOLUME_JOB_PHASE_FINISHING -> List.of(AWAIT_GUEST, MARK);
+      case VOLUME_JOB_PHASE_FINISHING -> List.of(MARK, AWAIT_GUEST);
       case VOLUME_JOB_PHASE_SWITCHING ->
           hasPlaced(job) ? List.of() : List.of(CONTINUE, PLACE, MOVE_IN);
       case VOLUME_JOB_PHASE_DONE -> hasPlaced(job) ? List.of() : List.of(PLACE, MOVE_IN);

@@ -230,7 +230,7 @@ public final class VolumeShelf {
     disk.syncTree(staging);
   }
 
-  /// Call this only when all that was written since [#sync] is on the disk too.
+  /// The caller must write to the disk what has changed since [#sync], before the job switches.
   public void markComplete(VolumeJob job) throws IOException {
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(clock.instant()));
     disk.write(staging(job).resolve(SpareCopies.KEPT), times.build().toByteArray());

@@ -261,6 +261,22 @@ final class AgentCoreTest {
     assertThat(endpoints()).containsExactly("t3", "t8", "t7");
   }
 
+  @Test
+  void aMachineThatHasLeftStaysInTheMeshAndItsEndIsNotReported() {
+    var machine = task("t1").toBuilder();
+    machine.getSpecBuilder().setRuntime("vm");
+    accepted("one");
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, machine.build());
+    run("t1");
+    mesh(true, false, endpoint("s1", "t1"));
+
+    assignments(Assignments.Type.TYPE_COMPLETE, 1);
+    on(new AgentEvent.OfTask("t1", new TaskEvent.Exited(137, "")));
+
+    assertThat(endpoints()).containsExactly("t1");
+    assertThat(reported("t1")).doesNotContain(TASK_STATE_SHUTDOWN);
+  }
+
   private void mesh(boolean complete, boolean more, MeshService... services) {
     manager(
         DispatcherMessage.newBuilder()

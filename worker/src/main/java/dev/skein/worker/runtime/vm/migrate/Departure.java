@@ -56,6 +56,7 @@ final class Departure implements AutoCloseable {
   private final Set<String> opened = ConcurrentHashMap.newKeySet();
   private volatile @Nullable Link control;
   private volatile boolean finishing;
+  private volatile boolean released;
 
   Departure(QemuMigrator.Parts parts, VolumeJob job, Machine machine, Path volumes)
       throws IOException {
@@ -70,6 +71,11 @@ final class Departure implements AutoCloseable {
   /// Whether the guest may be slowed or paused.
   boolean isFinishing() {
     return finishing;
+  }
+
+  /// Whether the guest's last state may have left.
+  boolean hasReleased() {
+    return released;
   }
 
   /// Returns when the connection is of no more use.
@@ -174,6 +180,8 @@ final class Departure implements AutoCloseable {
   }
 
   void handOver(Consumer<VolumeProgress> progress) throws IOException, InterruptedException {
+    // Before the pause, because a busy file system takes seconds for it.
+    machine.hold();
     finishing = true;
     var qmp = machine.qmp();
     Mirrors.enable(machine, "events", "auto-converge", "pause-before-switchover");
@@ -190,10 +198,10 @@ final class Departure implements AutoCloseable {
       // A mirror that is ready flushes its target and completes.
       qmp.execute("block-job-cancel", Map.of("device", Mirrors.name(i)));
     }
-    machine.hold();
     for (var i = 0; i < disks.size(); i++) {
       await("BLOCK_JOB_COMPLETED " + Mirrors.name(i), () -> 0);
     }
+    released = true;
     qmp.execute("migrate-continue", Map.of("state", "pre-switchover"));
     // Until then QEMU continues the guest by itself after an error, even if the target has got all.
     await("MIGRATION completed", () -> 0);

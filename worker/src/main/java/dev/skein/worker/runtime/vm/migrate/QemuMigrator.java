@@ -129,7 +129,9 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
       return Custody.NONE;
     }
     var machine = machine(taskId);
-    var released = note.stage() == Stage.SENDING && machine != null && machine.isHeld();
+    // The hold comes a while before the last state goes, which only this daemon's departure knows.
+    var departure = departures.get(note.jobId());
+    var released = note.stage() == Stage.SENDING && machine != null && machine.isHeld() && (departure == null || departure.hasReleased());
     return new Custody(released ? Stage.RELEASED : note.stage(), note.jobId());
   }
 
@@ -294,7 +296,7 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
   }
 
   @Override
-  public void stopping(String taskId) {
+  public synchronized void stopping(String taskId) {
     var note = notes.of(taskId);
     try {
       if (note != null && custody(taskId).stage() == Stage.RELEASED) {
@@ -415,6 +417,11 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
     if (Thread.interrupted() || closed) {
       throw new InterruptedException();
     }
+  }
+
+  /// Removes the machines that wait here, because the node leaves its cluster or shuts down.
+  public void removeIncoming() {
+    notes.all().forEach((id, note) -> learnOrLog(id, News.UNORDERED, note.jobId()));
   }
 
   /// Ends the streams. The machines stay for the next daemon.

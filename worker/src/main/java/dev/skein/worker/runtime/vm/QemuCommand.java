@@ -47,7 +47,10 @@ final class QemuCommand {
     add("-cpu", hardware.getCpuModel());
     // One socket, because Windows limits their number.
     add("-smp", "%1$d,sockets=1,cores=%1$d".formatted(hardware.getCpus()));
-    add("-m", Math.ceilDiv(hardware.getMemoryBytes(), 1 << 20) + "M");
+    // An emulated guest loses writes to its memory in a migration of more than two passes, unless
+    // the size is no multiple of 256 KiB: QEMU 7.2's fast scan of dirty pages leaves the TLB stale.
+    var odd = accelerator == Accelerator.ACCELERATOR_KVM ? 0 : 8;
+    add("-m", (Math.ceilDiv(hardware.getMemoryBytes(), 1 << 20) * 1024 + odd) + "K");
     add("-boot", "strict=on", "-action", "panic=exit-failure");
     // Nothing would wake a guest that has suspended itself.
     var power = hardware.getMachineType().startsWith(Hardware.Q35) ? "ICH9-LPC" : "PIIX4_PM";

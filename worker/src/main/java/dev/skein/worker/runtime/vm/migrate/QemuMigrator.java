@@ -131,7 +131,11 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
     var machine = machine(taskId);
     // The hold comes a while before the last state goes, which only this daemon's departure knows.
     var departure = departures.get(note.jobId());
-    var released = note.stage() == Stage.SENDING && machine != null && machine.isHeld() && (departure == null || departure.hasReleased());
+    var released =
+        note.stage() == Stage.SENDING
+            && machine != null
+            && machine.isHeld()
+            && (departure == null || departure.hasReleased());
     return new Custody(released ? Stage.RELEASED : note.stage(), note.jobId());
   }
 

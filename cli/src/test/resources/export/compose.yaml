@@ -82,7 +82,7 @@ services:
       vm:
         cpus: 2
         memory: 4g
-        firmware: uefi
+        firmware: bios
         disk_bus: scsi
         network_card: e1000
         machine_type: pc-q35-7.2

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -61,6 +62,13 @@ public final class Vms {
           .build();
 
   private Vms() {}
+
+  /// Whether the firmware finds the boot disk. Debian's UEFI has no driver for a SCSI controller.
+  public static boolean canBoot(VmSpec hardware) {
+    return hardware.getFirmware() != Firmware.FIRMWARE_UEFI
+        || !List.of(DiskBus.DISK_BUS_SCSI, DiskBus.DISK_BUS_SAS, DiskBus.DISK_BUS_PVSCSI)
+            .contains(hardware.getDiskBus());
+  }
 
   public static boolean isVm(TaskSpec spec) {
     return spec.getRuntime().equals(RuntimeKind.VM.id());

@@ -219,6 +219,8 @@ public final class Ovf {
         : switch (model.toLowerCase(Locale.ROOT)) {
           case "ahci", "vmware.sata.ahci" -> DiskBus.DISK_BUS_SATA;
           case "lsilogic" -> DiskBus.DISK_BUS_SCSI;
+          case "lsilogicsas" -> DiskBus.DISK_BUS_SAS;
+          case "virtualscsi" -> DiskBus.DISK_BUS_PVSCSI;
           case "virtio" -> DiskBus.DISK_BUS_VIRTIO;
           case "virtioscsi", "virtio-scsi" ->
               replaced("disk controller", model, DiskBus.DISK_BUS_VIRTIO);
@@ -334,9 +336,8 @@ public final class Ovf {
       hardware.setDiskBus(
           replaced(
               "disk controller", "IDE with " + disks.size() + " disks", DiskBus.DISK_BUS_SATA));
-    } else if (bus == DiskBus.DISK_BUS_SCSI && hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {
-      // OVMF has no driver for it.
-      hardware.setDiskBus(replaced("disk controller", "lsilogic", DiskBus.DISK_BUS_SATA));
+    } else if (!Vms.canBoot(hardware.build())) {
+      hardware.setDiskBus(replaced("disk controller", Vms.name(bus), DiskBus.DISK_BUS_SATA));
     } else if (bus == DiskBus.DISK_BUS_SCSI) {
       warnings.add(
           "the LSI Logic controller becomes a 53C895A, which needs another driver: if the guest"

@@ -88,8 +88,7 @@ class OvfTest {
     assertThat(ovf.disks()).extracting(Ovf.Disk::path).containsExactly("a", "b", "");
     assertThat(ovf.disks().getLast().capacity()).isEqualTo(2_000_000_000);
     assertThat(String.join("\n", ovf.warnings()))
-        .contains(
-            "VirtualSCSI is replaced by sata", "CD-ROM", "network card 2", "TPM", "secure boot");
+        .contains("pvscsi is replaced by sata", "CD-ROM", "network card 2", "TPM", "secure boot");
   }
 
   @Test

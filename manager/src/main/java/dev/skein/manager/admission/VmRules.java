@@ -154,6 +154,9 @@ final class VmRules {
         && mounts.stream().anyMatch(MountSpec::getReadOnly)) {
       throw invalid("the disk bus %s has no read-only disks: use virtio or scsi", Vms.name(bus));
     }
+    if (!Vms.canBoot(Vms.hardware(spec.getTaskTemplate()))) {
+      throw invalid("UEFI can't boot from the disk bus %s: use sata or virtio", Vms.name(bus));
+    }
     var targets = new HashSet<String>();
     var sources = new HashSet<String>();
     for (var mount : mounts) {

@@ -111,6 +111,7 @@ class VmRulesTest {
           mounts {type: MOUNT_TYPE_VOLUME source: 'a' target: '/' volume_options {disk_bytes: 10}} | "" | write a unit
           "" | networks {target: 'host'}           | network host
           "" | vm {cpus: 256}                      | 1 to 255
+          "" | vm {firmware: FIRMWARE_UEFI disk_bus: DISK_BUS_SAS} | use sata or virtio
           "" | vm {memory_bytes: 4096}             | write a unit
           "" | vm {machine_type: 'q35,accel=kvm'}  | without options
           "" | vm {cpu_model: 'host'}              | differs from node to node

@@ -51,7 +51,9 @@ final class VmFlags {
               "virtio",
               "sata",
               "ide",
-              "scsi"),
+              "scsi",
+              "sas",
+              "pvscsi"),
           Flag.choice(
               "network-card",
               "Network card of a virtual machine",

@@ -153,9 +153,9 @@ final class QemuCommand {
           case DISK_BUS_SATA ->
               "%s,bus=%s.%d"
                   .formatted(ata, controller("ich9-ahci", index, SATA_PORTS), index % SATA_PORTS);
-          case DISK_BUS_SCSI ->
-              "scsi-hd,bus=%s.0,scsi-id=%d"
-                  .formatted(controller("lsi53c895a", index, SCSI_TARGETS), index % SCSI_TARGETS);
+          case DISK_BUS_SCSI -> scsi("lsi53c895a", index);
+          case DISK_BUS_SAS -> scsi("mptsas1068", index);
+          case DISK_BUS_PVSCSI -> scsi("pvscsi", index);
           case DISK_BUS_VIRTIO, DISK_BUS_UNSPECIFIED, UNRECOGNIZED -> "virtio-blk-pci";
         };
     if (disk.readOnly() && place.startsWith("ide-hd")) {
@@ -166,6 +166,11 @@ final class QemuCommand {
     device(
         "%1$s,id=%2$s-device,drive=%2$s,serial=%3$s%4$s"
             .formatted(place, disk.node(), text(serial), index == 0 ? ",bootindex=1" : ""));
+  }
+
+  private String scsi(String model, int index) {
+    return "scsi-hd,bus=%s.0,scsi-id=%d"
+        .formatted(controller(model, index, SCSI_TARGETS), index % SCSI_TARGETS);
   }
 
   /// The id of a disk's controller, which its first disk adds.

@@ -65,7 +65,7 @@ class VmRuntimeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"VIRTIO", "SATA", "IDE", "SCSI"})
+  @ValueSource(strings = {"VIRTIO", "SATA", "IDE", "SCSI", "SAS", "PVSCSI"})
   void aGuestBootsFromEachBusAndItsWritesEndWithIt(String bus) throws Exception {
     var further = new StringBuilder();
     for (var index = 1; index < (bus.equals("IDE") ? 3 : 16); index++) {

@@ -151,8 +151,9 @@ public final class QemuMigrator implements Migrator, Migrations, AutoCloseable {
             discard(taskId);
             notes.remove(taskId, jobId);
           } else if (verdict == Verdict.KILL) {
-            // The agent kills it, which thus reports no end of the task.
-            stopping(taskId);
+            // The agent kills it, and so reports no end. The next phase would interrupt this
+            // thread.
+            Streams.start(() -> stopping(taskId));
           } else if (verdict == Verdict.CONTINUE && !custody.isIncoming()) {
             if (machine != null) {
               Mirrors.undo(machine);

@@ -33,6 +33,7 @@ final class DiskFiles implements AutoCloseable {
   private final List<PinnedFile> open = new ArrayList<>();
   private final List<Drive> drives = new ArrayList<>();
   private final Map<String, Long> sizes;
+  private boolean growing;
 
   /// A disk with its open file.
   ///
@@ -74,6 +75,11 @@ final class DiskFiles implements AutoCloseable {
 
   List<Drive> drives() {
     return List.copyOf(drives);
+  }
+
+  /// Whether a layer is smaller than its disk.
+  boolean isGrowing() {
+    return growing;
   }
 
   /// Null if no machine has started on this place.
@@ -119,6 +125,7 @@ final class DiskFiles implements AutoCloseable {
     if (!header.format().equals(DiskHeader.QCOW2)) {
       throw new RuntimeRejection(place.describe(name) + " is damaged: it is no qcow2 file");
     }
+    growing |= wanted > header.bytes();
     var disk = new Disk(node, place.volume, name, Math.max(wanted, header.bytes()), true, false);
     drives.add(new Drive(disk, node, file, base));
   }

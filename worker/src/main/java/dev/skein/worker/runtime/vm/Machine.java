@@ -57,6 +57,8 @@ public final class Machine {
   /// The time for QEMU to flush the disks when it is told to quit.
   static final Duration QUIT_LIMIT = Duration.ofSeconds(5);
 
+  static final String PRECONFIG = "--preconfig";
+
   private final MachineDirectory directory;
   private final MachineDirectory.Note note;
   private final VmStatus status;
@@ -279,12 +281,25 @@ public final class Machine {
   /// Lets the layers grow to their disks' sizes, and starts the guest.
   void begin() throws IOException {
     if (!isHeld()) {
-      for (var disk : disks()) {
-        if (disk.layer() && !disk.volume().isEmpty()) {
-          qmp().execute("block_resize", Map.of("node-name", disk.node(), "size", disk.bytes()));
-        }
+      if (spec().command().contains(PRECONFIG)) {
+        grow();
       }
       resume();
+    }
+  }
+
+  private void grow() throws IOException {
+    for (var disk : disks()) {
+      if (disk.layer()) {
+        qmp().execute("block_resize", Map.of("node-name", disk.node(), "size", disk.bytes()));
+      }
+    }
+    try {
+      qmp().execute("x-exit-preconfig");
+    } catch (IOException e) {
+      // The last daemon has made the devices, or QEMU ends and says why.
+      LOG.debug("machine {} did not make its devices", id(), e);
+      awaitMonitor();
     }
   }
 

@@ -119,6 +119,9 @@ final class PreparedMachine {
     for (var drive : files.drives()) {
       command.drive(drive);
     }
+    if (files.isGrowing()) {
+      command.deferDevices();
+    }
     command.network(given.network() == null ? List.of() : given.network().cards());
     for (var address : hardware.getPciDevicesList()) {
       command.pciDevice(address, vfioGroup(address));

@@ -82,6 +82,11 @@ final class QemuCommand {
     return "socket,id=%1$s,path=/run/%1$s,server=on,wait=off".formatted(name);
   }
 
+  /// Lets the devices wait until the layers have grown: SATA and IDE keep the size that they found.
+  void deferDevices() {
+    add(Machine.PRECONFIG);
+  }
+
   /// @param code the read-only part of UEFI, whose variables are a drive
   void firmware(Path code) {
     blockdev(node("firmware", DiskHeader.RAW, code, true));

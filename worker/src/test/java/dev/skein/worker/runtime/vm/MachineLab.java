@@ -40,6 +40,10 @@ public final class MachineLab {
   static final String PANIC = "ba0505b001ee" + HALT;
   static final String REBOOT_ONCE = "803f017509baf90cb006ee" + HALT + POWER_OFF;
 
+  /// Prints 0 if it can read the sector at 1 GiB, and otherwise 1.
+  static final String READ_FAR =
+      "666a006668000020006a006800806a016a1089e6b442b280cd13b0301400baf803eeb00aee" + POWER_OFF;
+
   public final ContainerLab containers = new ContainerLab();
   private VmRuntime runtime = open();
   private int images;

@@ -119,6 +119,16 @@ class VmRuntimeTest {
   }
 
   @Test
+  void aGuestOnSataSeesItsGrownDiskAtOnce() throws Exception {
+    var image = lab.image(MachineLab.READ_FAR);
+    var sata = "disk_bus: DISK_BUS_SATA";
+    assertThat(boots(task("grows", image, sata, volume("grows", "/", 0))))
+        .containsExactly("1", "1");
+    assertThat(boots(task("grows", image, sata, volume("grows", "/", 2048 * MIB))))
+        .containsExactly("2", "0");
+  }
+
+  @Test
   void aGuestWaitsWhileTheDiskIsFull() throws Exception {
     var spec = task("full", ends, "", volume("full", "/", 0));
     var prepared = lab.fetch(spec).prepare(spec);

@@ -39,6 +39,12 @@ public final class Vms {
   public static final long MEMORY_MIN = 32L << 20;
   public static final long MEMORY_MAX = 4L << 40;
 
+  public static final int DISKS_MAX = 16;
+  public static final long DISK_BYTES_MAX = 64L << 40;
+
+  /// A fourth place is that of cloud-init's disk.
+  public static final int IDE_DISKS_MAX = 3;
+
   public static final int USER_DATA_BYTES_MAX = 32 << 10;
 
   /// The longest serial number of a disk.

@@ -16,9 +16,6 @@ import java.util.regex.Pattern;
 
 /// The machine that an OVF descriptor describes, in the hardware that Skein offers. Pure.
 public final class Ovf {
-  private static final int DISKS_MAX = 16;
-  private static final int IDE_DISKS_MAX = 3;
-
   // CIM's resource types.
   private static final String PROCESSOR = "3";
   private static final String MEMORY = "4";
@@ -120,9 +117,9 @@ public final class Ovf {
         envelope.all("DiskSection").stream().flatMap(each -> each.all("Disk").stream()).toList();
     var drives = items.stream().filter(item -> DISKS.contains(item.text("ResourceType"))).toList();
     var count = Math.max(described.size(), drives.size());
-    if (described.isEmpty() || count > DISKS_MAX) {
+    if (described.isEmpty() || count > Vms.DISKS_MAX) {
       throw new IllegalArgumentException(
-          "it has %d disks, not 1 to %d".formatted(described.isEmpty() ? 0 : count, DISKS_MAX));
+          "it has %d disks, not 1 to %d".formatted(described.isEmpty() ? 0 : count, Vms.DISKS_MAX));
     }
     var controllers = drives.stream().map(drive -> drive.text("Parent")).toList();
     var named =
@@ -332,7 +329,7 @@ public final class Ovf {
 
   private void fitBus() {
     var bus = hardware.getDiskBus();
-    if (bus == DiskBus.DISK_BUS_IDE && disks.size() > IDE_DISKS_MAX) {
+    if (bus == DiskBus.DISK_BUS_IDE && disks.size() > Vms.IDE_DISKS_MAX) {
       hardware.setDiskBus(
           replaced(
               "disk controller", "IDE with " + disks.size() + " disks", DiskBus.DISK_BUS_SATA));

@@ -35,12 +35,10 @@ final class VmRules {
           "mounts",
           "healthcheck");
 
-  private static final int DISKS_MAX = 16;
   private static final int SSH_KEYS_MAX = 32;
   private static final int PCI_DEVICES_MAX = 16;
   private static final int ARGUMENTS_MAX = 128;
   private static final long DISK_BYTES_MIN = 1L << 20;
-  private static final long DISK_BYTES_MAX = 64L << 40;
 
   private static final Pattern PCI_ADDRESS =
       Pattern.compile("[0-9a-f]{4}:[0-9a-f]{2}:[01][0-9a-f]\\.[0-7]");
@@ -148,7 +146,7 @@ final class VmRules {
 
   private static void checkDisks(ServiceSpec spec) throws Rejection {
     var mounts = spec.getTaskTemplate().getContainerSpec().getMountsList();
-    SpecLimits.checkCount(mounts.size(), "disks", DISKS_MAX);
+    SpecLimits.checkCount(mounts.size(), "disks", Vms.DISKS_MAX);
     var bus = Vms.hardware(spec.getTaskTemplate()).getDiskBus();
     if ((bus == DiskBus.DISK_BUS_IDE || bus == DiskBus.DISK_BUS_SATA)
         && mounts.stream().anyMatch(MountSpec::getReadOnly)) {
@@ -215,7 +213,7 @@ final class VmRules {
     if (!isKept && options.getDiskBytes() == 0) {
       throw invalid("the disk in the volume %s needs a size, such as size=10g", mount.getSource());
     }
-    checkSize("disk size", options.getDiskBytes(), DISK_BYTES_MIN, DISK_BYTES_MAX);
+    checkSize("disk size", options.getDiskBytes(), DISK_BYTES_MIN, Vms.DISK_BYTES_MAX);
   }
 
   private static void checkOneWriter(ServiceSpec spec, String volume) throws Rejection {

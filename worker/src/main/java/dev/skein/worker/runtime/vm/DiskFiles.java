@@ -6,6 +6,7 @@ import com.google.gson.Gson;
 import dev.skein.host.file.PinnedFile;
 import dev.skein.host.file.UntrustedFile;
 import dev.skein.model.UserText;
+import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -175,7 +176,7 @@ final class DiskFiles implements AutoCloseable {
 
   private long size(String node, long implied) throws RuntimeRejection {
     long bytes = sizes.getOrDefault(node, implied);
-    if (bytes < 0 || bytes > DiskHeader.BYTES_MAX) {
+    if (bytes < 0 || bytes > Vms.DISK_BYTES_MAX) {
       throw new RuntimeRejection("a disk of %d bytes exceeds the limit of 64 TiB".formatted(bytes));
     }
     return DiskHeader.wholeSectors(bytes);

@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.vm;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,7 +17,6 @@ import java.util.Map;
 record DiskHeader(String format, long bytes) {
   static final String QCOW2 = "qcow2";
   static final String RAW = "raw";
-  static final long BYTES_MAX = 64L << 40;
   static final int SECTOR = 512;
 
   private static final int MAGIC = 0x514649FB;
@@ -71,7 +71,7 @@ record DiskHeader(String format, long bytes) {
         header.getInt(0) == MAGIC
             ? qcow2(header, what)
             : new DiskHeader(RAW, wholeSectors(fileBytes));
-    if (found.bytes <= 0 || found.bytes > BYTES_MAX) {
+    if (found.bytes <= 0 || found.bytes > Vms.DISK_BYTES_MAX) {
       throw new RuntimeRejection(what + " is empty, or exceeds the limit of 64 TiB");
     }
     return found;

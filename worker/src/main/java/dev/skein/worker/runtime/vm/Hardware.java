@@ -1,7 +1,6 @@
 package dev.skein.worker.runtime.vm;
 
 import dev.skein.model.Vms;
-import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.VmSpec;
@@ -19,13 +18,6 @@ final class Hardware {
 
   static final String Q35 = "pc-q35-";
   static final String I440FX = "pc-i440fx-";
-
-  private static final long MIB = 1 << 20;
-
-  /// The size of the emulator's cache of translated code. QEMU's own default is 1 GiB.
-  static final int TRANSLATIONS_MIB = 128;
-
-  private static final int OVERHEAD_MIB = 128;
 
   private Hardware() {}
 
@@ -71,20 +63,6 @@ final class Hardware {
       throw new RuntimeRejection(
           "this node can't run the %s \"%s\": name one that \"skein node inspect\" lists"
               .formatted(what, name));
-    }
-  }
-
-  /// Refuses a limit at which the kernel would kill QEMU once the guest has used its memory.
-  static void checkMemory(long limitBytes, VmSpec hardware, Accelerator accelerator)
-      throws RuntimeRejection {
-    var guest = Math.ceilDiv(hardware.getMemoryBytes(), MIB);
-    // The share is for page tables.
-    var least = guest + guest / 256 + OVERHEAD_MIB;
-    least += accelerator == Accelerator.ACCELERATOR_EMULATION ? TRANSLATIONS_MIB : 0;
-    if (limitBytes > 0 && limitBytes < least * MIB) {
-      throw new RuntimeRejection(
-          "the memory limit of %d MiB leaves no room for QEMU beside the guest's %d MiB: raise it to at least %d MiB"
-              .formatted(limitBytes / MIB, guest, least));
     }
   }
 }

@@ -100,9 +100,7 @@ final class PreparedMachine {
           "volume %s keeps changes to the image %s, which would be corrupt on %s: use that image, or another volume"
               .formatted(root().volume(), pins.image(), image.name()));
     }
-    var hardware = Hardware.of(options.vm(), image.labels(), pins, node);
-    Hardware.checkMemory(spec.limits().memoryBytes(), hardware, node.getAccelerator());
-    return hardware;
+    return Hardware.of(options.vm(), image.labels(), pins, node);
   }
 
   /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.

@@ -17,10 +17,9 @@ import java.util.stream.Stream;
 /// The arguments of `jail.sh` and of QEMU for one machine. The same hardware and disks give the
 /// same devices in the same order, which a migration needs. Pure.
 final class QemuCommand {
-  static final int DISKS_MAX = 16;
-
-  /// A fourth place is the seed's.
-  static final int IDE_DISKS_MAX = 3;
+  /// The size of the emulator's cache of translated code, for which admission leaves room in a
+  /// memory limit. QEMU's own default is 1 GiB.
+  private static final int TRANSLATIONS_MIB = 128;
 
   private static final int SATA_PORTS = 6;
   private static final int SCSI_TARGETS = 7;
@@ -41,7 +40,7 @@ final class QemuCommand {
       jail.addAll(List.of("-d", "/dev/kvm"));
       add("-accel", "kvm");
     } else {
-      add("-accel", "tcg,tb-size=" + Hardware.TRANSLATIONS_MIB);
+      add("-accel", "tcg,tb-size=" + TRANSLATIONS_MIB);
     }
     add("-machine", hardware.getMachineType() + ",dump-guest-core=off");
     add("-cpu", hardware.getCpuModel());
@@ -146,7 +145,7 @@ final class QemuCommand {
     var index = attached++;
     var bus = hardware.getDiskBus();
     var seed = disk.node().equals(Disk.SEED);
-    var most = bus == DiskBus.DISK_BUS_IDE ? IDE_DISKS_MAX : DISKS_MAX;
+    var most = bus == DiskBus.DISK_BUS_IDE ? Vms.IDE_DISKS_MAX : Vms.DISKS_MAX;
     if (index >= most && !seed) {
       throw new RuntimeRejection(
           "a machine has at most %d disks on the bus %s".formatted(most, Vms.name(bus)));

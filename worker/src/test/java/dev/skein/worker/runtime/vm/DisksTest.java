@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Programs;
+import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -60,7 +61,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {512, (512 << 20) + 512, DiskHeader.BYTES_MAX})
+  @ValueSource(longs = {512, (512 << 20) + 512, Vms.DISK_BYTES_MAX})
   void qemuFindsNoFaultInAnEmptyLayer(long bytes) throws Exception {
     Files.write(directory.resolve("disk"), DiskHeader.emptyLayer(bytes));
     assertThat(qemuImg("check -f qcow2 @disk")).contains("No errors");
@@ -78,7 +79,7 @@ class DisksTest {
       }
       try {
         var header = DiskHeader.parse(start, 1 << 20, "the disk");
-        assertThat(header.bytes()).isBetween(512L, DiskHeader.BYTES_MAX);
+        assertThat(header.bytes()).isBetween(512L, Vms.DISK_BYTES_MAX);
         if (header.format().equals("qcow2")) {
           assertThat(ByteBuffer.wrap(start).getLong(8)).as("backing file").isZero();
         }

@@ -1,6 +1,5 @@
 package dev.skein.worker.runtime.vm;
 
-import static dev.skein.proto.v1.Accelerator.ACCELERATOR_EMULATION;
 import static dev.skein.proto.v1.Accelerator.ACCELERATOR_KVM;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -49,14 +48,6 @@ class HardwareTest {
       })
   void whatTheNodeLacksIsNamed(String spec, String reason) {
     assertThatThrownBy(() -> hardware(spec, null)).hasMessageContaining(reason);
-  }
-
-  @Test
-  void aMemoryLimitMustLeaveRoomForQemu() throws Exception {
-    var machine = hardware("", null);
-    Hardware.checkMemory(642 << 20, machine, ACCELERATOR_KVM);
-    assertThatThrownBy(() -> Hardware.checkMemory(642 << 20, machine, ACCELERATOR_EMULATION))
-        .hasMessageEndingWith("raise it to at least 770 MiB");
   }
 
   private static void attach(String bus, int disks, boolean readOnly) throws Exception {

@@ -134,9 +134,19 @@ public final class Machine {
 
   /// The content of cloud-init's disk, which has the secrets; empty if there is none.
   public byte[] seed() throws IOException {
-    return disks().stream().anyMatch(disk -> disk.node().equals(Disk.SEED))
-        ? Files.readAllBytes(Path.of("/proc/" + process.pid(), "fd", "4"))
-        : new byte[0];
+    var seed = disks().stream().filter(disk -> disk.node().equals(Disk.SEED)).findAny();
+    if (seed.isEmpty()) {
+      return new byte[0];
+    }
+    // A QEMU that its guest has taken over can put a pipe or an endless file in its place.
+    var file = Path.of("/proc/" + process.pid(), "fd", "4");
+    var bytes = Math.toIntExact(seed.get().bytes());
+    if (!Files.isRegularFile(file) || Files.size(file) != bytes) {
+      throw new IOException("QEMU no longer has cloud-init's disk");
+    }
+    try (var content = Files.newInputStream(file)) {
+      return content.readNBytes(bytes);
+    }
   }
 
   public boolean runs() {

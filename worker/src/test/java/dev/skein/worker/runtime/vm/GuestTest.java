@@ -39,6 +39,7 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /// The seed, the guest agent and the consoles, with real guests.
 @Tag("root")
+@EnabledIfSystemProperty(named = "skein.release", matches = "true")
 class GuestTest {
   private static final String AWKWARD = "é \"a\" 'b' $HOME `id` \\\nend";
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -162,7 +163,6 @@ class GuestTest {
 
   @Test
   @Timeout(3600)
-  @EnabledIfSystemProperty(named = "skein.release", matches = "true")
   void cloudInitSetsUpDebianOnceAndKeepsItCurrentOnAKeptDisk() throws Exception {
     var image = image(Guest.DEBIAN);
     var namespace = Namespace.create(lab.containers.directory.resolve("net"));

@@ -73,11 +73,12 @@ function Details({
           </>
         ),
         logs: () => <Logs services={[service.ID]} words={["service", "logs"]} name={service.Name} />,
-        ...(service.Machine && {
-          console: () => <Terminal service={service} kind="console" />,
-          screen: () => <Terminal service={service} kind="screen" />,
-        }),
-        terminal: () => <Terminal service={service} kind="terminal" />,
+        ...(service.Machine
+          ? {
+              console: () => <Terminal service={service} kind="console" />,
+              screen: () => <Terminal service={service} kind="screen" />,
+            }
+          : { terminal: () => <Terminal service={service} kind="terminal" /> }),
         routes: () => <RouteTable routes={view.Routes} />,
         settings: () => (
           <div class="columns">

@@ -2,7 +2,6 @@ package dev.skein.chaos.gate;
 
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
-import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FAILED;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
@@ -14,19 +13,16 @@ import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Need;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
+import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.MoveVolumeRequest;
-import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobPhase;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -35,7 +31,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
 
 /// A move of a [Ledger]'s volume, during which its source, its target or the leader dies. The job
 /// is held in the intended phase from outside until the node is dead.
@@ -67,7 +62,7 @@ final class InterruptedMove {
   private final LabNode target;
   private final VolumeJobPhase phase;
   private final Ledger ledger;
-  private final String jobId;
+  private final LabJob move;
   private List<ProcessHandle> paused = List.of();
 
   /// Creates the service, and begins the move.
@@ -89,24 +84,16 @@ final class InterruptedMove {
             .setTo(target.name())
             .setBytesPerSecond(copies ? SLOW_BYTES_PER_SECOND : 0)
             .build();
-    var route = "/skein/v1/volumes/" + ledger.name() + "/move";
-    jobId =
-        lab.ask(
-                client ->
-                    new TypedClient(client)
-                        .post(route, request, VolumeJobList.getDefaultInstance()))
-            .getJobs(0)
-            .getJob()
-            .getId();
-    lab.note("   job %s moves a volume from %s to %s".formatted(jobId, source, target));
+    move = LabJob.begin(lab, "/skein/v1/volumes/" + ledger.name() + "/move", request);
+    lab.note("   job %s moves a volume from %s to %s".formatted(move.id(), source, target));
   }
 
   private Injection inject() throws IOException {
     hold();
-    var before = awaitJob("reaches " + phase, job -> job.getPhaseValue() >= phase.getNumber());
+    var before = move.await("reaches " + phase, job -> job.getPhaseValue() >= phase.getNumber());
     var hasRole = !site.text("role").equals("leader") || lab.leader(SOON).equals(victim);
     var death = kill();
-    var after = awaitJob("can be read", _ -> true);
+    var after = move.await("can be read", _ -> true);
     var seen =
         "it was %s before the node's death and %s after it"
             .formatted(before.getPhase(), after.getPhase());
@@ -116,7 +103,7 @@ final class InterruptedMove {
       death.end();
       try {
         if (phase == VOLUME_JOB_PHASE_SWITCHING && !victim.isManager()) {
-          changeAttributes(victim, "-i");
+          LabJob.pinVolumes(victim, false);
         }
         check();
       } catch (IOException e) {
@@ -147,8 +134,8 @@ final class InterruptedMove {
       pauseCopyBeyond(copied);
     } else if (phase != VOLUME_JOB_PHASE_STOPPING) {
       // Neither node can rename the volume's directory, and both keep trying.
-      changeAttributes(source, "+i");
-      changeAttributes(target, "+i");
+      LabJob.pinVolumes(source, true);
+      LabJob.pinVolumes(target, true);
       ledger.letStop();
     }
   }
@@ -166,16 +153,8 @@ final class InterruptedMove {
     signal("STOP", paused);
   }
 
-  private Path staging() {
-    return target.data().resolve("volumes/.staging").resolve(jobId);
-  }
-
   private long stagedBytes() {
-    return staging().resolve(ledger.name()).resolve(Ledger.FILE).toFile().length();
-  }
-
-  private static void changeAttributes(LabNode node, String change) throws IOException {
-    SystemCommand.run("chattr", change, node.data().resolve("volumes").toString());
+    return move.staging(target).resolve(ledger.name()).resolve(Ledger.FILE).toFile().length();
   }
 
   private static void signal(String signal, List<ProcessHandle> processes) throws IOException {
@@ -205,43 +184,13 @@ final class InterruptedMove {
     ledger.letStop();
     for (var node : List.of(source, target)) {
       if (phase == VOLUME_JOB_PHASE_SWITCHING && !node.equals(victim)) {
-        changeAttributes(node, "-i");
+        LabJob.pinVolumes(node, false);
       }
     }
   }
 
-  private VolumeJob job() throws IOException {
-    var route = "/skein/v1/volume-jobs/" + jobId;
-    return lab.ask(client -> new TypedClient(client).get(route, VolumeJobList.getDefaultInstance()))
-        .getJobs(0)
-        .getJob();
-  }
-
-  private VolumeJob awaitJob(String what, Predicate<VolumeJob> test) throws IOException {
-    var latest = new AtomicReference<VolumeJob>();
-    lab.await(
-        new Condition(
-            "the job " + what,
-            _ -> {
-              latest.set(job());
-              return Optional.of(latest.get()).filter(test.negate()).map(String::valueOf);
-            }),
-        SOON);
-    return latest.get();
-  }
-
-  /// Whether the job is done or undone, and neither node has work left for it.
-  private static boolean hasEnded(VolumeJob job) {
-    var least = Math.min(job.getSourceDoneValue(), job.getTargetDoneValue());
-    return switch (job.getPhase()) {
-      case VOLUME_JOB_PHASE_DONE -> least >= VOLUME_JOB_PHASE_SWITCHING.getNumber();
-      case VOLUME_JOB_PHASE_FAILED -> least == VOLUME_JOB_PHASE_FAILED.getNumber();
-      default -> false;
-    };
-  }
-
   private void check() throws IOException {
-    var job = awaitJob("has ended on both nodes", InterruptedMove::hasEnded);
+    var job = move.awaitEnd();
     var owner = job.getPhase() == VOLUME_JOB_PHASE_DONE ? target : source;
     lab.note("   %s on %s %s".formatted(job.getPhase(), owner, job.getMessage()));
     if (!owner.equals(target) && (phase == VOLUME_JOB_PHASE_SWITCHING || victim.isManager())) {
@@ -267,7 +216,7 @@ final class InterruptedMove {
             _ ->
                 Optional.of(listed()).filter(found -> !found.equals(claimed)).map(String::valueOf)),
         SOON);
-    lab.await("the staging directory is gone", SOON, () -> !Files.exists(staging()));
+    lab.await("the staging directory is gone", SOON, () -> !Files.exists(move.staging(target)));
   }
 
   /// The nodes that have the volume, each with the replicas that the state ties to it there.

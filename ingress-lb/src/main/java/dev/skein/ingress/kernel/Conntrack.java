@@ -9,7 +9,9 @@ import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -36,7 +38,7 @@ record Conntrack(Namespace host) {
 
   /// The open connections of a route.
   ///
-  /// @param idleSeconds UDP only: at least this long none had a datagram
+  /// @param idleSeconds at least this long none had a datagram, or all SYNs have been unanswered
   record Flows(int count, int idleSeconds) {
     Flows plus(Flows other) {
       return new Flows(count + other.count, Math.min(idleSeconds, other.idleSeconds));
@@ -50,6 +52,7 @@ record Conntrack(Namespace host) {
   Map<Route, Flows> open(boolean closing) throws IOException {
     int single = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout"));
     int stream = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout_stream"));
+    int syn = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_tcp_timeout_syn_sent"));
     var flows = new HashMap<Route, Flows>();
     run(
         line -> {
@@ -64,7 +67,7 @@ record Conntrack(Namespace host) {
             int idle =
                 port.protocol() == Protocol.PROTOCOL_UDP
                     ? (left > single ? stream : single) - left - 1
-                    : 0;
+                    : line.contains(" SYN_SENT ") ? syn - left - 1 : 0;
             flows.merge(new Route(port, target), new Flows(1, idle), Flows::plus);
           }
         },
@@ -76,13 +79,21 @@ record Conntrack(Namespace host) {
 
   /// Forgets a route's connections. The next datagram or SYN chooses another replica; any other TCP
   /// segment gets a reset.
-  void delete(Route route) throws IOException {
-    deleteMatching(
-        "-p",
-        route.port().protocolName(),
-        "--orig-port-dst=" + route.port().port(),
-        "--reply-src=" + route.target().getAddress().getHostAddress(),
-        "--reply-port-src=" + route.target().getPort());
+  ///
+  /// @param answered whether to include the TCP connections that the replica has answered
+  void delete(Route route, boolean answered) throws IOException {
+    var filter =
+        new ArrayList<>(
+            List.of(
+                "-p",
+                route.port().protocolName(),
+                "--orig-port-dst=" + route.port().port(),
+                "--reply-src=" + route.target().getAddress().getHostAddress(),
+                "--reply-port-src=" + route.target().getPort()));
+    if (!answered && route.port().protocol() == Protocol.PROTOCOL_TCP) {
+      filter.add("--state=SYN_SENT");
+    }
+    deleteMatching(filter.toArray(String[]::new));
   }
 
   /// Forgets a node's UDP flows and unanswered SYNs and INITs, so that the next finds another way.

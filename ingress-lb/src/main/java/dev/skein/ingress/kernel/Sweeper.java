@@ -138,7 +138,7 @@ final class Sweeper {
       var idle = Duration.ofSeconds(flows.getValue().idleSeconds());
       if (endpoint == null
           || (!endpoint.ready() && idle.compareTo(config.udp().drainIdleTimeout()) >= 0)) {
-        conntrack.delete(flows.getKey());
+        conntrack.delete(flows.getKey(), endpoint == null);
         // The table may have changed meanwhile.
         known = endpoints(open.keySet());
       } else {

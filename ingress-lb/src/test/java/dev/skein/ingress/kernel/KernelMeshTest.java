@@ -276,6 +276,22 @@ class KernelMeshTest {
   }
 
   @Test
+  void aClientThatAReplicaNeverAnsweredGoesElsewhereAndHoldsUpNoDrain() throws Exception {
+    site.apply(near);
+    site.namespace("near")
+        .nft(
+            "table ip booting { chain input { type filter hook input priority 0; policy drop; };"
+                + " }");
+    var client = Site.background(site.first::ask);
+    Await.until(
+        "the SYN is tracked",
+        () -> site.first.run("conntrack", "--dump").contains("dport=" + Site.PORT));
+    site.apply(near.draining(), far);
+    assertThat(client.get()).isEqualTo("far " + Site.CLIENT);
+    Await.until("the drain ends", () -> site.first.drained.contains("near"));
+  }
+
+  @Test
   void theProxyTakesOverWhenAFirewallClosesTheTunnel() throws IOException {
     site.apply(far);
     site.second.host.nft(

@@ -9,6 +9,7 @@ import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.framework.RealTime;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -75,6 +76,11 @@ final class Contender implements AutoCloseable {
   /// The command prefix that runs a program on the nodes' switch, outside the swarm.
   List<String> outside() {
     return Isolation.inside(Isolation.of(cluster.root()).hub());
+  }
+
+  /// The network of the nodes' switch.
+  Namespace hub() {
+    return new Namespace(Isolation.of(cluster.root()).file());
   }
 
   Sandbox sandbox() {

@@ -5,8 +5,10 @@ import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.worker.sandbox.Server;
@@ -18,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /// Two nodes, and the ways to get a volume from one to the other: Skein's move, and plain rsync.
@@ -149,16 +152,31 @@ final class Movers {
       var start = System.nanoTime();
       var job =
           api.post("/skein/v1/volumes/" + volume + "/move", request, none).getJobs(0).getJob();
-      while (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_DONE) {
-        if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
-          throw new IOException("the move failed: " + job.getMessage());
-        }
-        LockSupport.parkNanos(Duration.ofMillis(LOOK_AGAIN_MS).toNanos());
-        job = api.get("/skein/v1/volume-jobs/" + job.getId(), none).getJobs(0).getJob();
-      }
+      var _ = awaitJob(api, job, _ -> {});
       turn();
       return (System.nanoTime() - start) / 1e9;
     }
+  }
+
+  /// Returns the job when it is done.
+  ///
+  /// @param unswitched gets the time of each request that finds the job before its switch
+  static VolumeJob awaitJob(TypedClient api, VolumeJob begun, LongConsumer unswitched)
+      throws IOException {
+    var none = VolumeJobList.getDefaultInstance();
+    var job = begun;
+    while (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_DONE) {
+      if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
+        throw new IOException("the job failed: " + job.getMessage());
+      }
+      LockSupport.parkNanos(Duration.ofMillis(LOOK_AGAIN_MS).toNanos());
+      var asked = System.nanoTime();
+      job = api.get("/skein/v1/volume-jobs/" + job.getId(), none).getJobs(0).getJob();
+      if (VolumeJobs.isBeforeSwitch(job)) {
+        unswitched.accept(asked);
+      }
+    }
+    return job;
   }
 
   /// Runs `skein` with words that have no spaces.

@@ -9,8 +9,10 @@ import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.RealTime;
+import dev.skein.host.net.Namespace;
 import dev.skein.model.Networks;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -68,7 +70,12 @@ final class Replicas implements AutoCloseable {
 
   /// The command prefix that runs a program in a task's network.
   List<String> inside() {
-    return List.of("nsenter", "--net=/proc/" + processes().getFirst().pid() + "/ns/net", "--");
+    return List.of("nsenter", "--net=" + namespace().file(), "--");
+  }
+
+  /// A task's network.
+  Namespace namespace() {
+    return new Namespace(Path.of("/proc/" + processes().getFirst().pid() + "/ns/net"));
   }
 
   /// A task's address on its first network.
@@ -152,6 +159,8 @@ final class Replicas implements AutoCloseable {
   @Override
   public void close() throws IOException {
     try (client) {
+      // The daemon may have ended the idle connection.
+      client.close();
       client.deleteIfPresent("/services/" + name);
       await(client, System.nanoTime(), () -> processes().isEmpty());
     }

@@ -60,7 +60,7 @@ public final class Qmp implements AutoCloseable {
   }
 
   /// Returns when QEMU takes commands, which it does once it has built the machine.
-  static Qmp connect(Path socket) throws IOException {
+  public static Qmp connect(Path socket) throws IOException {
     var qmp = new Qmp(SocketChannel.open(UnixDomainSocketAddress.of(socket)));
     Thread.ofVirtual().name("qmp-read").start(qmp::read);
     try {

@@ -134,12 +134,20 @@ public final class Fabric {
     if (known.isEmpty()) {
       locked(() -> create(sandbox));
     }
-    locked(() -> save(sandbox, wanted));
+    locked(
+        () -> {
+          // Whoever follows the table must find no record of cards without their tap devices.
+          synchronized (sandbox) {
+            save(sandbox, wanted);
+            if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
+              sandbox.guard(false);
+              GuestLinks.plug(sandbox);
+            }
+          }
+        });
     // The rules come before the links that they guard.
     applyHostRules(false);
     if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
-      sandbox.guard(false);
-      GuestLinks.plug(sandbox);
       plugRelay(sandbox);
     }
     locked(() -> plug(sandbox, known.isPresent()));

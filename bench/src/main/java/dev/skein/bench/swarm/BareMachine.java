@@ -60,6 +60,7 @@ final class BareMachine implements AutoCloseable {
   }
 
   private record Qemu(DevNode node, Process process, Qmp qmp, BlockingQueue<JsonObject> events) {
+    @SuppressWarnings("AnnotateFormatMethod") // Some formats leave a value unused.
     JsonElement execute(String command, String arguments, Object... values) throws IOException {
       var json = JsonParser.parseString("{" + arguments.formatted(values) + "}");
       return qmp.execute(command, json.getAsJsonObject().asMap());

@@ -78,8 +78,10 @@ record GuestClient(Namespace namespace, String address) {
 
   /// Runs a script that prints only its errors.
   void run(String script) throws IOException {
-    var request = "POST /cgi-bin/sh HTTP/1.0\r\nContent-Length: %d\r\n\r\n%s";
-    var said = http(request.formatted(script.length(), script));
+    var said =
+        http(
+            "POST /cgi-bin/sh HTTP/1.0\r\nContent-Length: %d\r\n\r\n%s"
+                .formatted(script.length(), script));
     if (!said.isEmpty()) {
       throw new IOException("%s failed in the guest: %s".formatted(script, said));
     }

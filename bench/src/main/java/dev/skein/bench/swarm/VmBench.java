@@ -218,12 +218,11 @@ public final class VmBench {
         """
         {Name: vm, Mode: {Replicated: {Replicas: %d}}, TaskTemplate: {Runtime: vm,
          ContainerSpec: {Image: '%s', StopGracePeriod: 1}, Placement: {Constraints: ['%s']}, %s}}
-        """;
+        """
+            .formatted(replicas, image, constraint, more);
     // The daemon may have ended the idle connection.
     api.close();
-    api.post(
-        "/services/create",
-        JsonParser.parseString(spec.formatted(replicas, image, constraint, more)));
+    api.post("/services/create", JsonParser.parseString(spec));
   }
 
   private void remove() throws IOException {

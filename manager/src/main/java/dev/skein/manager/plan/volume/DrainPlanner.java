@@ -146,15 +146,20 @@ public final class DrainPlanner implements Planner {
     }
   }
 
-  /// Whether the changes may have given a group a target, or ended what kept it from moving.
-  private static boolean mayHaveFreed(ClusterState state, Dirty dirty) {
+  /// Whether the changes may have given a group a target, or ended what kept it from moving. A
+  /// machine can migrate only once it runs.
+  private boolean mayHaveFreed(ClusterState state, Dirty dirty) {
     return dirty.volumeJobs()
         || dirty.cluster()
         || !dirty.nodes().isEmpty()
         || !dirty.services().isEmpty()
         || dirty.tasks().stream()
             .map(state::task)
-            .anyMatch(task -> task == null || !TaskStates.isLive(task));
+            .anyMatch(
+                task ->
+                    task == null
+                        || !TaskStates.isLive(task)
+                        || (task.getStatus().hasVm() && draining.contains(task.getNodeId())));
   }
 
   private static boolean isDrained(@Nullable Node node) {

@@ -224,6 +224,18 @@ class MigrationTest {
   }
 
   @Test
+  void aDrainMigratesAMachineThatStartsAfterItHasBegun() {
+    world.create(machine("erp").setMaxUnavailable(0)).work();
+    lab.join("a", _ -> {});
+    drain(Duration.ofHours(1), false);
+    assertThat(lab.jobs()).isEmpty();
+
+    MachineWorld.boot(world, world.running("erp").getFirst());
+    world.work();
+    assertThat(lab.job().getTargetNodeId()).isEqualTo("a");
+  }
+
+  @Test
   void aDrainMigratesTwoAtATimeEvenPastItsDeadlineAndWithoutABudget() {
     var spec = machine("web").setMaxUnavailable(0);
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(2);

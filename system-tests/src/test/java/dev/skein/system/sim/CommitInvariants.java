@@ -10,6 +10,7 @@ import dev.skein.model.Defaults;
 import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
@@ -81,10 +82,11 @@ final class CommitInvariants {
       startsOnlyWhenItsPredecessorsStopped(task, state);
       startsOnlyAfterItsDelay(before, task);
     }
-    if (before != null && before.getNodeId().isEmpty() && !task.getNodeId().isEmpty()) {
+    var hasNewNode = before != null && !before.getNodeId().equals(task.getNodeId());
+    if (hasNewNode) {
       nodeHasRoom(task, state);
     }
-    if (task.getStatus().getState() == TaskState.TASK_STATE_ASSIGNED) {
+    if (hasNewNode || task.getStatus().getState() == TaskState.TASK_STATE_ASSIGNED) {
       hostPortsAreUnique(task, state);
     }
   }
@@ -221,7 +223,7 @@ final class CommitInvariants {
       if (revision != null
           && !TaskStates.isTerminal(task.getStatus().getState())
           && !Lineage.wasNeverAssigned(task)) {
-        memory += revision.getTask().getResources().getReservations().getMemoryBytes();
+        memory += Vms.reservations(revision.getTask()).getMemoryBytes();
       }
     }
     require(

@@ -7,6 +7,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.LongStream;
 
 /// Runs simulated clusters on all processors: `simulate --seeds N [--from S]`. Reports its progress
@@ -60,7 +61,7 @@ public final class Simulate {
     var done = 0L;
     while (done < seeds && failures.size() < FAILURES_MAX) {
       var batch = Math.min(SEEDS_PER_BATCH, seeds - done);
-      var found = failures(from + done, batch);
+      var found = failures(from + done, batch, _ -> {});
       found.forEach(failure -> out.println(failure.text()));
       failures.addAll(found);
       done += batch;
@@ -99,17 +100,21 @@ public final class Simulate {
   }
 
   /// Runs seeds in parallel.
-  public static List<Failure> failures(long from, long count) {
+  ///
+  /// @param reached is told the cases that migrations have reached, on any thread
+  public static List<Failure> failures(long from, long count, Consumer<String> reached) {
     return LongStream.range(from, from + count)
         .parallel()
-        .mapToObj(Simulate::failure)
+        .mapToObj(seed -> failure(seed, reached))
         .flatMap(List::stream)
         .toList();
   }
 
-  private static List<Failure> failure(long seed) {
+  private static List<Failure> failure(long seed, Consumer<String> reached) {
     try {
-      new SimulatedCluster(seed).run();
+      var cluster = new SimulatedCluster(seed);
+      cluster.run();
+      cluster.machines().reached.forEach(reached);
       return List.of();
     } catch (RuntimeException problem) {
       return List.of(

@@ -1,5 +1,6 @@
 package dev.skein.system.sim;
 
+import com.google.errorprone.annotations.FormatMethod;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.plan.Planner;
@@ -17,12 +18,14 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
+import dev.skein.worker.site.Step;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -70,7 +73,9 @@ public final class SimulatedCluster {
   private final BudgetInvariant budgets = new BudgetInvariant();
   private final VolumeInvariant volumes = new VolumeInvariant();
   private final SimulatedVolumeJobs volumeJobs;
+  private final SimulatedMachines machines;
   private final boolean hasVolumes;
+  private final boolean hasMachines;
   private final boolean hasRoutes;
   private final IdleInvariants whenIdle = new IdleInvariants();
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
@@ -89,6 +94,7 @@ public final class SimulatedCluster {
   /// A cluster with other planners, to test that their bugs are noticed.
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
     hasVolumes = seed / 100 % 10 == 1;
+    hasMachines = SimulatedMachines.areIn(seed);
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
@@ -98,6 +104,7 @@ public final class SimulatedCluster {
     this.log = new SimulatedLog(time, chance);
     this.user = new SimulatedUser(this, chance, ids);
     this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids);
+    this.machines = new SimulatedMachines(this, chance, ids);
     this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
   }
@@ -105,6 +112,13 @@ public final class SimulatedCluster {
   /// Reports every change of the state, one line each.
   public void trace(Consumer<String> lines) {
     this.trace = lines;
+  }
+
+  @FormatMethod
+  void trace(String format, Object... values) {
+    if (trace != null) {
+      trace.accept(time.now() + " " + format.formatted(values));
+    }
   }
 
   /// Runs the simulation.
@@ -158,6 +172,7 @@ public final class SimulatedCluster {
     while (true) {
       var reason = stacks == null ? null : stacks.whyNot();
       reason = reason != null ? reason : volumeJobs.whyNot();
+      reason = reason != null ? reason : machines.whyNot();
       reason = reason != null ? reason : convergence.whyNot();
       if (reason == null) {
         return;
@@ -187,6 +202,9 @@ public final class SimulatedCluster {
       if (hasVolumes) {
         volumeJobs.act();
       }
+      if (hasMachines) {
+        machines.act();
+      }
       user.act();
       time.after(chance.millis(50, 4_000), this::userActs);
     }
@@ -207,6 +225,30 @@ public final class SimulatedCluster {
       default -> processFailure(someWorker());
     }
     time.after(chance.millis(200, 6_000), this::somethingBreaks);
+  }
+
+  /// Sometimes lets a fault hit a migration that has taken a step, around the time of its next one.
+  void aimAt(VolumeJob job, Step step, Duration next) {
+    if (!calm && chance.in(step == Step.AWAIT_GUEST ? 3 : step == Step.HAND_OVER ? 14 : 40)) {
+      time.after(next.plus(chance.millis(-20, 20)), () -> hit(job));
+    }
+  }
+
+  private void hit(VolumeJob job) {
+    var worker = worker(chance.in(2) ? job.getSourceNodeId() : job.getTargetNodeId());
+    if (calm) {
+      return;
+    }
+    switch (chance.below(12)) {
+      case 0, 1 -> changeLeader();
+      case 2 -> powerFailure(worker);
+      case 3, 4, 5 -> agentCrash(worker);
+      case 6, 7 -> partition(worker);
+      case 8 -> worker.migrator().breakStreams();
+      case 9 -> worker.migrator().crash(job.getTaskId());
+      case 10 -> machines.cancel(job.getId());
+      default -> user.disturb(job.getTaskId());
+    }
   }
 
   private SimulatedWorker someWorker() {
@@ -242,17 +284,24 @@ public final class SimulatedCluster {
   }
 
   private void powerFailure(SimulatedWorker worker) {
+    trace("%s loses its power", worker.id());
     worker.powerOff();
     time.after(chance.millis(500, 20_000), worker::start);
   }
 
   private void agentCrash(SimulatedWorker worker) {
+    trace("%s loses its daemon", worker.id());
     worker.killAgent();
     time.after(chance.millis(100, 8_000), worker::start);
   }
 
   private void partition(SimulatedWorker worker) {
+    trace("%s is cut off", worker.id());
     worker.cutOff(true);
+    if (hasMachines && chance.in(2)) {
+      // Otherwise only the managers are out of its reach.
+      worker.migrator().breakStreams();
+    }
     time.after(chance.millis(100, 15_000), () -> worker.cutOff(false));
   }
 
@@ -302,6 +351,10 @@ public final class SimulatedCluster {
 
   @Nullable SimulatedManager leader() {
     return leader;
+  }
+
+  SimulatedMachines machines() {
+    return machines;
   }
 
   /// The clients' load on the services.
@@ -356,8 +409,10 @@ public final class SimulatedCluster {
                 Capability.newBuilder()
                     .setName(Networks.OVERLAY_CAPABILITY)
                     .setAvailable(hasNetworks))
-            .setFeatureLevel(Features.PROGRAM)
-            .build();
+            .setFeatureLevel(Features.PROGRAM);
+    if (hasMachines) {
+      SimulatedMachines.equip(description);
+    }
     propose(
         ChangeSets.create(
             Node.newBuilder()
@@ -368,7 +423,7 @@ public final class SimulatedCluster {
                         .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
                         .putLabels("zone", chance.in(2) ? "east" : "west"))
                 .build()));
-    var worker = new SimulatedWorker(id, address, description, this, time, chance);
+    var worker = new SimulatedWorker(id, address, description.build(), this, time, chance);
     workers.put(id, worker);
     time.after(Duration.ofMillis(20), worker::start);
   }
@@ -386,6 +441,7 @@ public final class SimulatedCluster {
     budgets.check(commit, time.now());
     StopInvariant.check(commit, time.now());
     volumes.check(commit, time.now());
+    machines.check(commit);
     volumeJobs.check(commit);
     JobInvariants.check(commit);
     if (stacks != null) {
@@ -427,6 +483,10 @@ public final class SimulatedCluster {
   /// seldom move, which would hide defects of drains and rebalancing in the other seeds.
   boolean hasVolumes() {
     return hasVolumes;
+  }
+
+  boolean hasMachines() {
+    return hasMachines;
   }
 
   /// Whether services may have routes: from seed 200 on in each thousand.

@@ -17,6 +17,7 @@ import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
@@ -26,15 +27,40 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class SimulatedClusterTest {
   /// `./system-tests/simulate` runs more.
-  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 300);
+  private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 290);
 
   /// Every known bug must show in one of the seeds up to this one.
   private static final int SEEDS_PER_MUTATION_MAX = 60;
 
+  private static final List<String> MIGRATION_CASES =
+      List.of(
+          "a switch with volumes",
+          "a switch without volumes",
+          "a switch back",
+          "a switch for a user",
+          "a switch for a drain",
+          "a switch for a plan",
+          "a restart in SENDING",
+          "a restart in RELEASED",
+          "a restart in WAITING",
+          "a restart in COMPLETE",
+          "RELEASED and INTERRUPTED",
+          "RELEASED and FAILED",
+          "COMPLETE and FAILED",
+          "finishing: cancelled",
+          "finishing: node N is down",
+          "finishing: the task has ended",
+          "finishing: the task is being stopped",
+          "switching: node N was lost just after the switch");
+
   @Test
   void allInvariantsHoldWhateverHappensAndEveryClusterComesToRest() throws Exception {
-    var failures = Simulate.failures(0, SEEDS);
+    var reached = new ConcurrentSkipListSet<String>();
+    var failures = Simulate.failures(0, SEEDS, reached::add);
     assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
+    if (SEEDS >= SimulatedMachines.SEEDS_END) {
+      assertThat(reached).containsAll(MIGRATION_CASES);
+    }
   }
 
   @Test

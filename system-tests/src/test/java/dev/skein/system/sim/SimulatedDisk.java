@@ -57,7 +57,11 @@ final class SimulatedDisk {
 
   /// A task writes to a volume, which is created if there is none.
   void write(String name) {
-    var copy = volumes.computeIfAbsent(name, _ -> new Copy(new Data(nodeId), 0));
+    write(name, volumes.computeIfAbsent(name, _ -> new Copy(new Data(nodeId), 0)));
+  }
+
+  /// A task writes to a copy that it has open, wherever that is now.
+  void write(String name, Copy copy) {
     requireLatest(name, copy);
     copy.writes = ++copy.data.writes;
   }

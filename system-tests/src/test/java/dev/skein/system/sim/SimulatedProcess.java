@@ -28,6 +28,17 @@ final class SimulatedProcess {
     healthyUntil = sick ? now.plus(chance.millis(1_000, 10_000)) : Instant.MAX;
   }
 
+  private SimulatedProcess(TaskEvent.Started started, SimulatedProcess former) {
+    this.started = started;
+    healthyFrom = former.healthyFrom;
+    healthyUntil = former.healthyUntil;
+  }
+
+  /// The process that continues this one's guest on another node.
+  SimulatedProcess continued(TaskEvent.Started there) {
+    return new SimulatedProcess(there, this);
+  }
+
   TaskEvent.Started started() {
     return started;
   }

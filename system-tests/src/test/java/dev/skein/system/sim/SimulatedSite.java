@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
+import dev.skein.manager.fact.Migrations;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.VolumeJob;
@@ -13,8 +14,10 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Deque;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 
 /// Takes a node's real [Step]s for its orders, on a [SimulatedDisk]. Each step takes time, so that
@@ -24,6 +27,18 @@ final class SimulatedSite {
 
   /// How often a copy tries to reach its source.
   private static final int TRIES_MAX = 20;
+
+  private static final Set<Step> OF_MACHINE =
+      EnumSet.of(
+          Step.SERVE,
+          Step.MIRROR,
+          Step.HAND_OVER,
+          Step.LEAVE,
+          Step.RECEIVE,
+          Step.AWAIT_GUEST,
+          Step.CONTINUE,
+          Step.MOVE_IN,
+          Step.UNDO);
 
   private final SimulatedWorker worker;
   private final SimulatedDisk disk;
@@ -71,20 +86,22 @@ final class SimulatedSite {
       return;
     }
     index = orders.getIndex();
-    var before = Map.copyOf(runs);
+    var before = new TreeMap<>(runs);
     runs.clear();
     for (var order : orders.getOrdersList()) {
-      var known = before.get(order.getJob().getId());
+      var known = before.remove(order.getJob().getId());
       var isNew = known == null || known.job().getPhase() != order.getJob().getPhase();
       var run = known == null || isNew ? new Run(order) : known;
       run.order = order;
       runs.put(order.getJob().getId(), run);
       if (isNew) {
         later(run, chance.millis(1, 50));
-      } else if (run.steps.isEmpty()) {
+      } else if (run.steps.isEmpty() || run.steps.peek() == Step.MIRROR) {
         send(run);
       }
     }
+    worker.migrator().retain(runs.keySet());
+    before.values().forEach(dismissed -> worker.migrator().stopServing(dismissed.job()));
   }
 
   /// Ends all work.
@@ -103,6 +120,10 @@ final class SimulatedSite {
   }
 
   private void goOn(Run run) {
+    var job = run.job();
+    if (Step.isDecided(job)) {
+      worker.migrator().stopServing(job);
+    }
     var step = run.steps.peek();
     if (step == null) {
       send(run);
@@ -123,12 +144,20 @@ final class SimulatedSite {
       run.steps.remove();
     }
     var next = run.steps.peek();
+    if (next == Step.MIRROR && isTaken) {
+      // The target needs the port.
+      send(run);
+    }
     var isLong = next == Step.PULL || next == Step.RESTORE || next == Step.BACK_UP;
-    later(run, isLong ? chance.millis(100, 3_000) : chance.millis(1, 200));
+    var delay = isLong ? chance.millis(100, 3_000) : chance.millis(1, 200);
+    if (Migrations.is(job) && (isTaken || step == Step.HAND_OVER)) {
+      cluster.aimAt(job, step, delay);
+    }
+    later(run, delay);
   }
 
   private void send(Run run) {
-    var report = run.report.setDone(run.report.getError().isEmpty());
+    var report = run.report.setDone(run.steps.isEmpty() && run.report.getError().isEmpty());
     worker.send(AgentMessage.newBuilder().setVolumeReport(report).build());
   }
 
@@ -146,6 +175,9 @@ final class SimulatedSite {
   /// @return false if the step must be tried again
   private boolean take(Step step, Run run) {
     var job = run.job();
+    if (Migrations.is(job) && OF_MACHINE.contains(step)) {
+      return worker.migrator().take(step, run.order, run.report);
+    }
     var id = job.getId();
     var isTaken = true;
     for (var name : job.getVolumesList()) {
@@ -161,7 +193,10 @@ final class SimulatedSite {
         case SEAL -> {
           if (copy != null) {
             copy.sealedBy = id;
-            isTaken &= !worker.runsWith(name);
+            isTaken &= !worker.runsWith(name, job.getTaskId());
+            if (!isTaken && Migrations.is(job)) {
+              run.report.setError("another task runs with volume " + name);
+            }
           }
         }
         case RESERVE -> {
@@ -177,7 +212,7 @@ final class SimulatedSite {
             staging(id).put(name, new SimulatedDisk.Copy(new SimulatedDisk.Data(worker.id()), 0));
           }
         }
-        case COMPLETE -> disk.complete.add(id);
+        case COMPLETE, MARK -> disk.complete.add(id);
         case RETIRE -> {
           if (isSealed) {
             disk.volumes.remove(name);
@@ -201,8 +236,8 @@ final class SimulatedSite {
           }
         }
         case DISCARD -> disk.staged.remove(id);
-        case BACK_UP, TIDY -> {}
-        default -> throw new IllegalStateException("the simulator has no machine for " + step);
+        case BACK_UP, TIDY, SYNC -> {}
+        default -> throw new IllegalStateException(step + " is no step on a volume");
       }
     }
     return isTaken;
@@ -227,7 +262,7 @@ final class SimulatedSite {
       return false;
     }
     staging(run.job().getId()).put(name, new SimulatedDisk.Copy(copy.data, copy.writes));
-    if (source.runsWith(name)) {
+    if (source.runsWith(name, "")) {
       source.volumes().write(name);
     }
     return true;

@@ -93,6 +93,18 @@ final class SimulatedUser {
     }
   }
 
+  /// Updates, scales or removes the service of a task.
+  void disturb(String taskId) {
+    var task = state().task(taskId);
+    for (var service : services(each -> task != null && each.getId().equals(task.getServiceId()))) {
+      switch (chance.below(5)) {
+        case 0, 1 -> update(service);
+        case 2, 3 -> scale(service);
+        default -> remove(service);
+      }
+    }
+  }
+
   /// Undoes whatever keeps services from running, so that the cluster can settle. Repairs that lose
   /// a race with another change, or are rolled back, are repeated by the next call.
   void repair() {
@@ -141,7 +153,7 @@ final class SimulatedUser {
   private void createService() {
     var spec = ServiceSpec.newBuilder().setName("service-" + count++).setTaskTemplate(taskSpec());
     var service = Service.newBuilder().setId(ids.next()).setSpecVersion(1);
-    if (chance.in(3)) {
+    if (!cluster.hasMachines() && chance.in(3)) {
       spec.setMode(jobMode());
       spec.getTaskTemplateBuilder().getContainerSpecBuilder().addArgs(SimulatedWorker.COMPLETING);
       if (chance.in(2)) {
@@ -150,6 +162,9 @@ final class SimulatedUser {
       Jobs.begin(service.setSpec(spec), cluster.now());
     } else {
       spec.setMode(mode()).setUpdateConfig(updateConfig()).setRollbackConfig(rolloutConfig());
+      if (cluster.hasMachines() && !chance.in(5)) {
+        SimulatedMachines.convert(spec.getTaskTemplateBuilder(), chance);
+      }
       if (spec.getMode().hasReplicated() && chance.in(3)) {
         spec.setMaxUnavailable(chance.between(1, 2));
         // Now only the budget limits the service's updates.

@@ -103,8 +103,9 @@ final class SimulatedVolumeJobs {
       for (var name : job.getVolumesList()) {
         var copy = source.volumes().volumes.get(name);
         if (copy != null) {
-          require(!source.runsWith(name), "volume %s was switched under a task", name);
-          var moves = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
+          require(
+              !source.runsWith(name, job.getTaskId()), "volume %s was switched under a task", name);
+          var moves = job.getType() != VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
           copy.data.owner = moves ? job.getTargetNodeId() : "a backup";
         }
       }

@@ -1,6 +1,7 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.fact.VolumeHomes;
+import dev.skein.model.Vms;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;
@@ -47,6 +48,7 @@ final class SimulatedWorker {
   private final TreeMap<String, WorkerTask> disk = new TreeMap<>();
   private final TreeMap<String, SimulatedProcess> processes = new TreeMap<>();
   private final SimulatedDisk volumes;
+  private final SimulatedMigrator migrator;
   private final Map<String, List<String>> volumesOfTasks = new HashMap<>();
   private List<MeshService> meshOnDisk = List.of();
   // For the checks only: tasks whose process was ever healthy.
@@ -81,6 +83,7 @@ final class SimulatedWorker {
     this.time = time;
     this.chance = chance;
     this.volumes = new SimulatedDisk(id);
+    this.migrator = new SimulatedMigrator(this, cluster, time, chance);
   }
 
   String id() {
@@ -103,9 +106,28 @@ final class SimulatedWorker {
     return volumes;
   }
 
-  /// Whether a running process has the volume.
-  boolean runsWith(String volume) {
+  SimulatedMigrator migrator() {
+    return migrator;
+  }
+
+  boolean isConnected() {
+    return heartbeat != null;
+  }
+
+  /// Whether the agent has the task.
+  boolean isAssigned(String task) {
+    return agent != null && agent.tasks().containsKey(task);
+  }
+
+  /// Whether the runtime has the task's process, running or ended.
+  boolean has(String task) {
+    return processes.containsKey(task);
+  }
+
+  /// Whether a running process has the volume, other than that of the task `except`.
+  boolean runsWith(String volume, String except) {
     return running().stream()
+        .filter(task -> !task.equals(except))
         .anyMatch(task -> volumesOfTasks.getOrDefault(task, List.of()).contains(volume));
   }
 
@@ -139,6 +161,7 @@ final class SimulatedWorker {
     agentLife++;
     heartbeat = null;
     alarm = Instant.MAX;
+    migrator.recover();
     var started = new TreeMap<String, TaskEvent.Started>();
     processes.forEach((task, process) -> started.put(task, process.started()));
     perform(starting.recover(List.copyOf(disk.values()), started, time.now()));
@@ -158,6 +181,7 @@ final class SimulatedWorker {
     if (site != null) {
       site.die();
     }
+    migrator.die();
     agentLife++;
     dropSession();
   }
@@ -166,6 +190,7 @@ final class SimulatedWorker {
   void powerOff() {
     killAgent();
     processes.clear();
+    migrator.powerOff();
     volumes.powerOff();
   }
 
@@ -318,12 +343,17 @@ final class SimulatedWorker {
   }
 
   private void tell(String task, TaskEvent event, Duration delay) {
+    later(delay, () -> on(new AgentEvent.OfTask(task, event)));
+  }
+
+  /// Does nothing if the agent dies before.
+  private void later(Duration delay, Runnable action) {
     var life = agentLife;
     time.after(
         delay,
         () -> {
           if (life == agentLife) {
-            on(new AgentEvent.OfTask(task, event));
+            action.run();
           }
         });
   }
@@ -381,14 +411,9 @@ final class SimulatedWorker {
     for (var service : services) {
       for (var endpoint : service.getEndpointsList()) {
         if (endpoint.getDraining()) {
-          var life = agentLife;
-          time.after(
+          later(
               chance.millis(1, 2_000),
-              () -> {
-                if (life == agentLife) {
-                  on(new AgentEvent.EndpointDrained(endpoint.getTaskId()));
-                }
-              });
+              () -> on(new AgentEvent.EndpointDrained(endpoint.getTaskId())));
         }
       }
     }
@@ -406,10 +431,14 @@ final class SimulatedWorker {
           tell(taskId, new TaskEvent.StartFailed("a job has its volume"), chance.millis(1, 100));
           return;
         }
-        volumesOfTasks.put(taskId, names);
         names.forEach(volumes::write);
-        var started = started(task);
-        processes.put(taskId, new SimulatedProcess(started, task.spec(), time.now(), chance));
+        var isVm = Vms.isVm(task.spec());
+        var started = started(task.assignment().getPortsList(), isVm);
+        var process = new SimulatedProcess(started, task.spec(), time.now(), chance);
+        admit(taskId, process, names);
+        if (isVm) {
+          migrator.boot(taskId, process, names);
+        }
         tell(taskId, started, chance.millis(1, 100));
         var arguments = task.spec().getContainerSpec().getArgsList();
         if (arguments.contains(FAILING)) {
@@ -418,8 +447,12 @@ final class SimulatedWorker {
           time.after(chance.millis(200, 8_000), () -> failProcess(taskId, 0));
         }
       }
-      case TAKE_OVER -> throw new IllegalStateException("the simulator has no machines");
+      case TAKE_OVER -> later(chance.millis(1, 100), () -> takeOver(task));
       case PROBE -> {
+        if (migrator.isSlowed(taskId)) {
+          later(chance.millis(100, 500), () -> run(task, what));
+          return;
+        }
         var process = processes.get(taskId);
         var passed = process != null && process.probe(time.now(), chance);
         if (passed) {
@@ -433,8 +466,26 @@ final class SimulatedWorker {
       case STOP -> stop(taskId, chance.millis(1, 2_000));
       case REMOVE -> {
         processes.remove(taskId);
+        migrator.remove(taskId);
         tell(taskId, new TaskEvent.Removed(), chance.millis(1, 20));
       }
+    }
+  }
+
+  void admit(String task, SimulatedProcess process, List<String> names) {
+    processes.put(task, process);
+    volumesOfTasks.put(task, names);
+  }
+
+  private void takeOver(WorkerTask task) {
+    var event = migrator.takeOver(task.assignment().getTask(), VolumeHomes.volumesOf(task.spec()));
+    if (event == null) {
+      run(task, TaskEffect.TAKE_OVER);
+      return;
+    }
+    on(new AgentEvent.OfTask(task.id(), event));
+    if (has(task.id()) && !processes.get(task.id()).isRunning()) {
+      tell(task.id(), new TaskEvent.Exited(1, "QEMU has ended"), Duration.ofMillis(1));
     }
   }
 
@@ -468,12 +519,13 @@ final class SimulatedWorker {
         });
   }
 
-  private TaskEvent.Started started(WorkerTask task) {
+  TaskEvent.Started started(List<PortConfig> wanted, boolean isVm) {
     var ports =
-        task.assignment().getPortsList().stream()
+        wanted.stream()
             .map(port -> PortConfig.newBuilder(port).setPublishedPort(nextPort++).build())
             .toList();
-    return new TaskEvent.Started(chance.between(100, 30_000), ports);
+    return new TaskEvent.Started(
+        chance.between(100, 30_000), ports, null, isVm ? SimulatedMachines.STATUS : null);
   }
 
   /// Stopping continues even if the agent dies. Only a power failure ends the process sooner.

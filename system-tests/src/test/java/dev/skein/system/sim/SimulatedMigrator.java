@@ -1,0 +1,359 @@
+package dev.skein.system.sim;
+
+import static dev.skein.system.sim.CommitInvariants.require;
+
+import dev.skein.model.TaskStates;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeReport;
+import dev.skein.worker.agent.task.TaskEvent;
+import dev.skein.worker.site.Custody;
+import dev.skein.worker.site.Custody.News;
+import dev.skein.worker.site.Custody.Stage;
+import dev.skein.worker.site.Custody.Verdict;
+import dev.skein.worker.site.Step;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// A node's virtual machines. Does what `QemuMigrator` does, with the real [Custody], but returns
+/// where that would block.
+final class SimulatedMigrator {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final String RESTARTED = "the daemon has restarted";
+
+  private final SimulatedWorker worker;
+  private final SimulatedCluster cluster;
+  private final SimulatedTime time;
+  private final Chance chance;
+
+  // By task. They survive the daemon.
+  private final Map<String, SimulatedQemu> machines = new TreeMap<>();
+  private final Map<String, Custody> notes = new TreeMap<>();
+
+  // By job. They end with the daemon.
+  private final Map<String, SimulatedStreams> departures = new TreeMap<>();
+  private final Map<String, SimulatedStreams> landings = new TreeMap<>();
+  private final Map<String, Instant> placed = new HashMap<>();
+  private final Set<String> recovered = new HashSet<>();
+
+  SimulatedMigrator(
+      SimulatedWorker worker, SimulatedCluster cluster, SimulatedTime time, Chance chance) {
+    this.worker = worker;
+    this.cluster = cluster;
+    this.time = time;
+    this.chance = chance;
+  }
+
+  // ---- Machines
+
+  void boot(String taskId, SimulatedProcess process, List<String> volumes) {
+    var qemu = new SimulatedQemu(cluster.machines().boot(taskId, worker.id()), process, worker);
+    volumes.forEach(name -> qemu.disks.put(name, worker.volumes().volumes.get(name)));
+    qemu.memory = 0;
+    qemu.resume();
+    add(taskId, qemu);
+  }
+
+  private void add(String taskId, SimulatedQemu qemu) {
+    require(
+        machines.put(taskId, qemu) == null, "task %s exists on %s already", taskId, worker.id());
+    keepBusy(qemu);
+  }
+
+  private void keepBusy(SimulatedQemu qemu) {
+    if (qemu.process.isRunning()) {
+      qemu.step();
+      time.after(chance.millis(1, 3_000), () -> keepBusy(qemu));
+    }
+  }
+
+  void remove(String taskId) {
+    var qemu = machines.remove(taskId);
+    if (qemu != null) {
+      qemu.process.end(137);
+    }
+  }
+
+  /// Ends the task's QEMU, also one that the agent does not know yet.
+  void crash(String taskId) {
+    worker.failProcess(taskId, 1);
+    var qemu = machine(taskId);
+    if (qemu != null) {
+      qemu.process.end(1);
+    }
+  }
+
+  private @Nullable SimulatedQemu machine(String taskId) {
+    var qemu = machines.get(taskId);
+    return qemu != null && qemu.process.isRunning() ? qemu : null;
+  }
+
+  /// Whether a health probe has to wait.
+  boolean isSlowed(String taskId) {
+    var custody = custody(taskId);
+    var streams = departures.get(custody.jobId());
+    return machine(taskId) != null
+        && (custody.stage() == Stage.RELEASED || (streams != null && streams.isFinishing()));
+  }
+
+  /// What the migrations have left behind; null for nothing.
+  @Nullable String leftover() {
+    for (var id : machines.keySet()) {
+      var qemu = machine(id);
+      if (!worker.has(id) || (qemu != null && (qemu.paused || qemu.held))) {
+        return "a paused or waiting machine " + id;
+      }
+    }
+    return notes.isEmpty() ? null : "the notes " + notes;
+  }
+
+  // ---- Faults
+
+  void breakStreams() {
+    departures.values().forEach(SimulatedStreams::breakOff);
+    landings.values().forEach(SimulatedStreams::breakOff);
+  }
+
+  void die() {
+    breakStreams();
+    List.of(departures, landings, placed).forEach(Map::clear);
+    recovered.clear();
+  }
+
+  /// The notes are not synced.
+  void powerOff() {
+    List.copyOf(machines.keySet()).forEach(this::remove);
+    notes.values().removeIf(_ -> chance.in(2));
+  }
+
+  void recover() {
+    for (var id : List.copyOf(notes.keySet())) {
+      var jobId = notes.get(id).jobId();
+      recovered.add(jobId);
+      cluster.machines().reach("a restart in " + custody(id).stage());
+      learn(id, News.INTERRUPTED, jobId);
+    }
+  }
+
+  // ---- Custody
+
+  private Custody custody(String taskId) {
+    var note = notes.getOrDefault(taskId, Custody.NONE);
+    var qemu = machine(taskId);
+    var streams = departures.get(note.jobId());
+    return note.stage() == Stage.SENDING
+            && qemu != null
+            && qemu.held
+            && (streams == null || streams.hasReleased())
+        ? new Custody(Stage.RELEASED, note.jobId())
+        : note;
+  }
+
+  private Verdict learn(String taskId, News news, String jobId) {
+    var custody = custody(taskId);
+    var verdict = custody.on(news, jobId);
+    var qemu = machine(taskId);
+    if (custody.jobId().equals(jobId)) {
+      cluster.trace("%s has %s as %s, %s: %s", worker.id(), taskId, custody.stage(), news, verdict);
+      cluster.machines().reach(custody.stage() + " and " + news);
+    }
+    if (verdict == Verdict.KILL && custody.isIncoming()) {
+      var task = cluster.state().task(taskId);
+      require(
+          qemu == null
+              || task == null
+              || !task.getMigrationId().equals(jobId)
+              || !TaskStates.isLive(task),
+          "%s discards the only copy of guest %s",
+          worker.id(),
+          taskId);
+      close(landings, jobId);
+      remove(taskId);
+      notes.remove(taskId);
+    } else if (verdict == Verdict.CONTINUE) {
+      if (qemu != null) {
+        qemu.held = false;
+        qemu.resume();
+      }
+      if (!custody.isIncoming()) {
+        notes.remove(taskId);
+      }
+    }
+    return verdict;
+  }
+
+  private static void close(Map<String, SimulatedStreams> ends, String jobId) {
+    var streams = ends.remove(jobId);
+    if (streams != null) {
+      streams.breakOff();
+    }
+  }
+
+  void retain(Set<String> jobIds) {
+    placed.keySet().retainAll(jobIds);
+    for (var id : List.copyOf(notes.keySet())) {
+      var note = notes.get(id);
+      if (note.stage() != Stage.SENDING && !jobIds.contains(note.jobId())) {
+        learn(id, News.UNORDERED, note.jobId());
+      }
+    }
+  }
+
+  void stopServing(VolumeJob job) {
+    if (departures.containsKey(job.getId())) {
+      learn(job.getTaskId(), News.INTERRUPTED, job.getId());
+      close(departures, job.getId());
+    }
+  }
+
+  // ---- Steps
+
+  /// Returns false if the step must be tried again.
+  boolean take(Step step, VolumeOrder order, VolumeReport.Builder report) {
+    var job = order.getJob();
+    var id = job.getTaskId();
+    switch (step) {
+      case SERVE -> {
+        return departures.containsKey(job.getId()) || serve(job, report);
+      }
+      case MIRROR, HAND_OVER -> {
+        var streams = departures.get(job.getId());
+        var isTaken =
+            step == Step.MIRROR ? !streams.isBroken() && streams.mirror() : streams.handOver();
+        if (streams.isBroken()) {
+          report.setError("the target does not answer");
+          streams.breakOff();
+          if (step == Step.HAND_OVER) {
+            learn(id, News.INTERRUPTED, job.getId());
+          }
+        }
+        return isTaken;
+      }
+      case LEAVE -> {
+        if (learn(id, News.SWITCHED, job.getId()) == Verdict.KILL) {
+          if (worker.isAssigned(id)) {
+            return false;
+          }
+          notes.remove(id);
+        }
+      }
+      case RECEIVE -> {
+        return order.getSourcePort() != 0 && receive(order, report);
+      }
+      case AWAIT_GUEST -> {
+        return awaitGuest(job, report);
+      }
+      case CONTINUE -> learn(id, News.SWITCHED, job.getId());
+      case MOVE_IN -> {
+        return moveIn(job);
+      }
+      case UNDO -> learn(id, News.FAILED, job.getId());
+      default -> throw new IllegalArgumentException(step.name());
+    }
+    return true;
+  }
+
+  private boolean serve(VolumeJob job, VolumeReport.Builder report) {
+    var id = job.getTaskId();
+    var qemu = machine(id);
+    if (job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
+        || job.getSourceDoneValue() > 0
+        || recovered.contains(job.getId())) {
+      report.setError(RESTARTED);
+    } else if (notes.containsKey(id)) {
+      return false;
+    } else if (qemu == null || !worker.has(id)) {
+      report.setError("the machine does not run");
+    } else {
+      notes.put(id, new Custody(Stage.SENDING, job.getId()));
+      departures.put(job.getId(), new SimulatedStreams(qemu, time, chance));
+      report.setPort(1);
+    }
+    return true;
+  }
+
+  private boolean receive(VolumeOrder order, VolumeReport.Builder report) {
+    var job = order.getJob();
+    var id = job.getTaskId();
+    if (recovered.contains(job.getId())) {
+      report.setError(RESTARTED);
+      return true;
+    }
+    if (worker.isAssigned(id) || custody(id).isIncoming()) {
+      return false;
+    }
+    notes.put(id, new Custody(Stage.WAITING, job.getId()));
+    var streams = cluster.worker(job.getSourceNodeId()).migrator().departures.get(job.getId());
+    if (streams == null || streams.isBroken() || worker.isDiskFull()) {
+      report.setError("cannot copy the machine");
+      return true;
+    }
+    var source = streams.source;
+    var process = source.process.continued(worker.started(order.getTaskPortsList(), true));
+    var qemu = new SimulatedQemu(source.guest, process, worker);
+    source.disks.forEach(
+        (name, copy) -> qemu.disks.put(name, new SimulatedDisk.Copy(copy.data, 0)));
+    if (!qemu.disks.isEmpty()) {
+      worker.volumes().staged.get(job.getId()).putAll(qemu.disks);
+    }
+    add(id, qemu);
+    streams.connect(qemu);
+    landings.put(job.getId(), streams);
+    return true;
+  }
+
+  private boolean awaitGuest(VolumeJob job, VolumeReport.Builder report) {
+    var streams = landings.get(job.getId());
+    var qemu = machine(job.getTaskId());
+    if (streams == null || qemu == null || streams.isHopeless()) {
+      report.setError(streams == null ? RESTARTED : "cannot copy the machine");
+    } else if (streams.hasArrived()) {
+      notes.put(job.getTaskId(), new Custody(Stage.COMPLETE, job.getId()));
+      report.addAllTaskPorts(qemu.process.started().ports());
+      return true;
+    }
+    return false;
+  }
+
+  private boolean moveIn(VolumeJob job) {
+    var since = placed.computeIfAbsent(job.getId(), _ -> time.now());
+    if (!custody(job.getTaskId()).equals(new Custody(Stage.COMPLETE, job.getId()))) {
+      return true;
+    }
+    if (!worker.isConnected()) {
+      placed.put(job.getId(), time.now());
+    } else if (since.plus(PATIENCE).isBefore(time.now())) {
+      learn(job.getTaskId(), News.UNORDERED, job.getId());
+    }
+    return false;
+  }
+
+  /// The agent's part on the target. Returns null while it has to wait for the volumes.
+  @Nullable TaskEvent takeOver(Task task, List<String> volumes) {
+    var id = task.getId();
+    var jobId = task.getMigrationId();
+    if (learn(id, News.SWITCHED, jobId) == Verdict.CONTINUE && !placed.containsKey(jobId)) {
+      return null;
+    }
+    var qemu = machines.get(id);
+    if (qemu == null
+        || !custody(id).equals(new Custody(Stage.COMPLETE, jobId))
+        || volumes.stream().anyMatch(worker.volumes()::refuses)) {
+      learn(id, News.UNORDERED, jobId);
+      return new TaskEvent.StartFailed("the node no longer has the task");
+    }
+    notes.remove(id);
+    close(landings, jobId);
+    worker.admit(id, qemu.process, volumes);
+    return qemu.process.started();
+  }
+}

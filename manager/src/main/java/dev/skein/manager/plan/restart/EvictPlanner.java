@@ -55,8 +55,8 @@ public final class EvictPlanner implements Planner {
   // task of the service changes. An index: it is derived from the state.
   private final Map<String, Set<Slot>> held = new HashMap<>();
 
-  // Slots that wait for their volumes or migrations. They are examined again when a job changes.
-  // Also an index.
+  // Slots that wait for their volumes or migrations. They are examined again when a job or a
+  // node changes, which may have been a machine's last target. Also an index.
   private final Set<Slot> awaiting = new TreeSet<>();
 
   public EvictPlanner(TaskFactory tasks) {
@@ -82,7 +82,7 @@ public final class EvictPlanner implements Planner {
       return dirty.slots();
     }
     var slots = new LinkedHashSet<>(dirty.slots());
-    if (dirty.volumeJobs()) {
+    if (dirty.volumeJobs() || !dirty.nodes().isEmpty()) {
       slots.addAll(awaiting);
     }
     var services = new TreeSet<>(dirty.services());

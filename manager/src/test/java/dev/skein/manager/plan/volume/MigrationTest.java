@@ -236,6 +236,17 @@ class MigrationTest {
   }
 
   @Test
+  void aDrainStopsWaitingForAMigrationWhenTheLastSuitableNodeIsLost() {
+    var task = startBeside(machine("erp"));
+    drain(Duration.ofHours(1), false);
+    lab.fail(lab.job(), "no room");
+    assertThat(world.slot("erp", 1).getId()).isEqualTo(task.getId());
+
+    world.drain("a").work();
+    assertThat(world.slot("erp", 1).getId()).isNotEqualTo(task.getId());
+  }
+
+  @Test
   void aDrainMigratesTwoAtATimeEvenPastItsDeadlineAndWithoutABudget() {
     var spec = machine("web").setMaxUnavailable(0);
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(2);

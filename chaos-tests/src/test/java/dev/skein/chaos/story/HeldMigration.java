@@ -15,7 +15,9 @@ import dev.skein.cli.format.Json;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.worker.site.Custody;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -67,9 +69,8 @@ final class HeldMigration {
 
   /// Begins a migration with a rate that leaves some seconds to hold it before a moment.
   static HeldMigration towards(TestLab lab, Moment moment) throws IOException {
-    var copies = moment == Moment.COPYING || moment == Moment.MEMORY;
     return new HeldMigration(
-        lab, copies ? WritingGuest.BALLAST_BYTES / 2 : WritingGuest.BALLAST_BYTES);
+        lab, moment == Moment.COPYING ? WritingGuest.BALLAST_BYTES / 2 : 16 << 20);
   }
 
   private static Path volume(LabNode node) {
@@ -95,7 +96,7 @@ final class HeldMigration {
     switch (moment) {
       case COPYING, MEMORY -> {
         stop(waiting);
-        assertThat(holds(source)).as("the source has let go").isEmpty();
+        assertThat(targetHasAll()).as("the target has everything").isFalse();
         requirePhase(
             moment == Moment.COPYING ? VOLUME_JOB_PHASE_COPYING : VOLUME_JOB_PHASE_FINISHING);
       }
@@ -128,11 +129,19 @@ final class HeldMigration {
   }
 
   private void awaitHandOver() throws IOException {
-    lab.await(
-        "the target has everything",
-        SOON,
-        () -> Files.exists(job.staging(target).resolve(".kept")));
+    lab.await("the target has everything", SOON, this::targetHasAll);
     assertThat(holds(source)).as("the source's holds").hasSize(1);
+  }
+
+  /// Only the target's note tells: the holds and the staged volume's mark come earlier.
+  private boolean targetHasAll() throws IOException {
+    for (var note : WritingGuest.directories(target, "migrations")) {
+      if (Files.readString(note, StandardCharsets.ISO_8859_1)
+          .contains(Custody.Stage.COMPLETE.name())) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static List<Path> holds(LabNode node) {

@@ -114,6 +114,7 @@ record MachineDirectory(Path path) {
   /// Removes what only a running machine needs.
   void retire() throws IOException {
     FileTree.delete(layers());
+    Files.deleteIfExists(hold());
     var noted = path.resolve("uid");
     var uid = Files.exists(noted) ? new String(Files.readAllBytes(noted), UTF_8) : "";
     var link = SHARED.resolve(uid.matches("[0-9]{1,10}") ? uid : "none");

@@ -174,7 +174,8 @@ final class InterruptedMigrationStoryTest {
     if (hitsOwner && !victim.name().endsWith("DAEMON")) {
       guest.awaitSuccessor();
     } else {
-      if (victim == Victim.SOURCE_NODE) {
+      if (victim == Victim.SOURCE_NODE || victim == Victim.SOURCE_QEMU) {
+        // The source would have relayed the connection, but has removed the ended task's network.
         guest.reconnect();
       }
       guest.requireSurvival();

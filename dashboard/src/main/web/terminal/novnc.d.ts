@@ -1,4 +1,4 @@
-// The part of noVNC's API (docs/API.md in its package) that the page uses.
+// The part of noVNC's API that the page uses.
 declare module "@novnc/novnc" {
   export default class RFB extends EventTarget {
     constructor(target: HTMLElement, channel: object);

@@ -8,7 +8,8 @@ const [service = "", evidence = ""] = process.argv.slice(2);
 const task = `${service}.1`;
 const browser = await launch();
 const page = await newTab(browser);
-const link = await skein("dashboard");
+// The browser resolves only names below `localhost`.
+const link = (await skein("dashboard")).replace("//127.0.0.1:", "//skein.localhost:");
 const tab = await Watcher.of(page, link);
 
 const button = (name: string) => page.getByRole("button", { name, exact: true });

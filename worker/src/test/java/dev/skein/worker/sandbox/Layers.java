@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.random.RandomGenerator;
 
 /// Makes layers of images: tar files.
@@ -35,6 +36,19 @@ public final class Layers {
     Files.writeString(
         files.resolve("etc/group"), "root:x:0:\nweb:x:1001:\nlogs:x:7:web\ntape:x:26:\n");
     return pack(files);
+  }
+
+  /// A cached Debian 12 with the package `init`. The first run downloads the packages.
+  public static Path debian(String name, String init) throws IOException {
+    var cache = Files.createDirectories(Path.of("/var/cache/skein-tests"));
+    var archive = cache.resolve("debian-" + name + ".tar");
+    if (!Files.exists(archive)) {
+      var fresh = cache.resolve("debian-" + name + ".new.tar");
+      var packages = "--include=" + init + ",ifupdown,iproute2,isc-dhcp-client";
+      run("mmdebstrap", "--variant=minbase", packages, "bookworm", fresh.toString());
+      Files.move(fresh, archive, StandardCopyOption.ATOMIC_MOVE);
+    }
+    return archive;
   }
 
   /// A layer that no other image has: one file of random bytes.

@@ -10,9 +10,9 @@ import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.Provisions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.TaskSpec;
+import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -54,19 +54,6 @@ class SystemBootTest {
     assertThat(process.waitFor()).as(said).isZero();
   }
 
-  /// The first run downloads the packages.
-  private static Path debian(String name, String init) throws Exception {
-    var cache = Files.createDirectories(Path.of("/var/cache/skein-tests"));
-    var archive = cache.resolve("debian-" + name + ".tar");
-    if (!Files.exists(archive)) {
-      var fresh = cache.resolve("debian-" + name + ".new.tar");
-      var packages = "--include=" + init + ",ifupdown,iproute2,isc-dhcp-client";
-      run("mmdebstrap", "--variant=minbase", packages, "bookworm", fresh.toString());
-      Files.move(fresh, archive, StandardCopyOption.ATOMIC_MOVE);
-    }
-    return archive;
-  }
-
   /// With a secret, a memory limit, and the network configuration of a former LXC host.
   private RunningTask boot(Path system) throws Exception {
     var files = lab.directory.resolve("lxc");
@@ -93,7 +80,7 @@ class SystemBootTest {
 
   @Test
   void systemdBootsWithinItsLimitsAndPowersOff() throws Exception {
-    var task = boot(debian("systemd", "systemd-sysv"));
+    var task = boot(Layers.debian("systemd", "systemd-sysv"));
     ContainerLab.await(() -> exec("systemctl is-system-running").matches("running|degraded"));
 
     assertThat(exec("systemctl --failed --no-legend")).isEmpty();
@@ -121,7 +108,7 @@ class SystemBootTest {
 
   @Test
   void sysvinitBootsAndShutsDown() throws Exception {
-    var task = boot(debian("sysvinit", "sysvinit-core"));
+    var task = boot(Layers.debian("sysvinit", "sysvinit-core"));
     ContainerLab.await(() -> exec("runlevel").equals("N 2"));
 
     var _ = lab.runtime().stop(ID, null, ContainerLab.LIMIT);

@@ -3,18 +3,13 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.gson.JsonParser;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
-import dev.skein.overlay.wiring.Underlay;
 import dev.skein.testcluster.Await;
-import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
-import dev.skein.testcluster.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,19 +17,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A process calls containers by their service's name, without a pause, on two nodes with networks
-/// of their own. Needs root.
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@NeedsRoot
-class OverlayStoryTest {
+/// of their own.
+abstract class OverlayStory extends ContainerLabStory {
 
   private static final Duration SOON = Duration.ofMinutes(2);
 
@@ -46,18 +36,10 @@ class OverlayStoryTest {
           + " 2>&1";
 
   @TempDir static Path directory;
-  private static TestLab lab;
-  private static Cli manager;
   private static Path answers;
 
   @BeforeAll
   static void start() throws Exception {
-    var patient =
-        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 20000000000}}").getAsJsonObject();
-    lab =
-        TestLab.create(
-            Launcher.script(), TestLab.Plan.of(1, 1).withContainers().withSwarm(patient));
-    manager = new Cli("unix://" + lab.node("m1").socket());
     answers = Files.createFile(directory.resolve("answers"));
     manager.ok(words("network create -d overlay shop"));
     manager.ok(
@@ -76,20 +58,6 @@ class OverlayStoryTest {
             CALLER,
             answers.toString()));
     lab.await(Condition.converged("caller"), SOON);
-  }
-
-  @AfterAll
-  static void stop() throws IOException {
-    Path own;
-    try (var _ = lab) {
-      own = namespacesOf("m1");
-    }
-    assertThat(own).doesNotExist();
-  }
-
-  private static Path namespacesOf(String node) {
-    return Underlay.NODES.resolve(
-        manager.ok("node", "inspect", "--format", "{{.ID}}", node).strip());
   }
 
   /// Waits for new answers of all three replicas, and returns their names.

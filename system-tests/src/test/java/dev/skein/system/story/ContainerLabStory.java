@@ -1,0 +1,68 @@
+package dev.skein.system.story;
+
+import static dev.skein.testcluster.Cli.words;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import dev.skein.chaos.lab.TestLab;
+import dev.skein.cli.format.Json;
+import dev.skein.overlay.wiring.Underlay;
+import dev.skein.testcluster.Await;
+import dev.skein.testcluster.Cli;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
+
+/// A story of [ContainerLabStoryTest]. The tests are consecutive steps.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+abstract class ContainerLabStory {
+  static TestLab lab;
+  static Cli manager;
+  private static boolean failed;
+
+  @RegisterExtension
+  static final TestExecutionExceptionHandler KEEP_LOGS =
+      (_, failure) -> {
+        failed = true;
+        var kept = Path.of("target", "failed").resolve(lab.root().getFileName());
+        Files.createDirectories(kept);
+        for (var node : lab.nodes()) {
+          Files.copy(node.log(), kept.resolve(node.name() + ".log"), REPLACE_EXISTING);
+        }
+        System.err.println("the daemons' logs: " + kept.toAbsolutePath());
+        throw failure;
+      };
+
+  @BeforeAll
+  static void undoTheEarlierStory() throws Exception {
+    failed = false;
+    for (var service : lab.list("/services")) {
+      lab.remove(Json.text(service, "ID"));
+    }
+    for (var node : lab.nodes()) {
+      node.start();
+      skein("node update --availability active ?", node.name());
+      Await.soon(node + " has no task", () -> assertThat(node.taskProcesses()).isEmpty());
+    }
+  }
+
+  @BeforeEach
+  void skipAfterAFailure() {
+    assumeFalse(failed, "an earlier step failed");
+  }
+
+  /// The output of a command that must succeed. Each word `?` takes the next value.
+  static String skein(String line, String... values) {
+    return manager.ok(words(line, values));
+  }
+
+  static Path namespacesOf(String node) {
+    return Underlay.NODES.resolve(skein("node inspect --format {{.ID}} ?", node));
+  }
+}

@@ -1,0 +1,52 @@
+package dev.skein.system.story;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.gson.JsonParser;
+import dev.skein.chaos.lab.TestLab;
+import dev.skein.testcluster.Cli;
+import dev.skein.testcluster.Launcher;
+import dev.skein.testcluster.NeedsRoot;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.ClassOrderer;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.TestClassOrder;
+
+/// The stories that share a manager and a worker, each with a containerd and a network of its own.
+/// Each story also runs alone.
+@NeedsRoot
+@TestClassOrder(ClassOrderer.OrderAnnotation.class)
+final class ContainerLabStoryTest {
+  private static Path namespaces;
+
+  @BeforeAll
+  static void start() throws IOException {
+    var patient =
+        JsonParser.parseString("{Dispatcher: {HeartbeatPeriod: 20000000000}}").getAsJsonObject();
+    var lab =
+        TestLab.create(
+            Launcher.script(), TestLab.Plan.of(1, 1).withContainers().withSwarm(patient));
+    ContainerLabStory.lab = lab;
+    ContainerLabStory.manager = new Cli("unix://" + lab.node("m1").socket());
+    namespaces = ContainerLabStory.namespacesOf("m1");
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    ContainerLabStory.lab.close();
+    assertThat(namespaces).doesNotExist();
+  }
+
+  @Nested
+  @Order(1)
+  final class Machine extends MachineStory {}
+
+  /// Last, because it locks the swarm.
+  @Nested
+  @Order(2)
+  final class Overlay extends OverlayStory {}
+}

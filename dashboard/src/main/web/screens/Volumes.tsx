@@ -161,8 +161,7 @@ function Jobs(): VNode {
 
 export function Phase({ row: { Job, Progress } }: { row: Job }): VNode {
   const { Activity = "", BytesDone = 0, BytesTotal = 0 } = Progress ?? {};
-  // A machine does not stop in that phase of its migration.
-  const phase = Job?.Type === "migration" && Job.Phase === "stopping" ? "copying" : Job?.Phase;
+  const phase = Job?.Phase;
   return (
     <>
       <Status condition={phase === "done" ? "healthy" : phase === "failed" ? "failing" : "changing"} text={phase} />

@@ -44,7 +44,7 @@ public final class VolumeJobs {
     return job.getPhaseValue() < VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING_VALUE;
   }
 
-  /// Whether the job has a phase STOPPING.
+  /// Whether the job has a phase STOPPING, or is a migration.
   public static boolean stopsTasks(VolumeJob job) {
     return job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
         || job.getBackup().getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP;

@@ -103,7 +103,7 @@ public enum Step {
   private static List<Step> ofDeparture(VolumeJob job) {
     return switch (job.getPhase()) {
       case VOLUME_JOB_PHASE_COPYING -> List.of(CHECK, SEAL, SERVE, MIRROR);
-      case VOLUME_JOB_PHASE_STOPPING -> List.of(SERVE);
+
       case VOLUME_JOB_PHASE_FINISHING -> List.of(SERVE, HAND_OVER);
       case VOLUME_JOB_PHASE_SWITCHING, VOLUME_JOB_PHASE_DONE -> List.of(LEAVE, RETIRE);
       case VOLUME_JOB_PHASE_FAILED -> List.of(UNDO, UNSEAL);

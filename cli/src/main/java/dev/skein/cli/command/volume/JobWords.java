@@ -52,7 +52,7 @@ final class JobWords {
     told = told.isEmpty() ? status.getJob().getMessage() : told;
     var phase =
         switch (status.getJob().getPhase()) {
-          case VOLUME_JOB_PHASE_STOPPING -> migrates(status) ? "sealing" : "stopping the tasks";
+          case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
           case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
           default -> word(status.getJob().getPhase());
         };

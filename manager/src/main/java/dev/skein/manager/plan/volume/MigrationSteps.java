@@ -40,8 +40,7 @@ final class MigrationSteps {
         plan.update(
             VolumeJobs.failed(job, "the guest changes its memory faster than it is copied", now));
       }
-    } else if (job.getSourceDone() == phase && phase == VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING) {
-      plan.update(VolumeJobs.entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING, now).build());
+
     } else if (job.getSourceDone() == phase
         && job.getTargetDone() == phase
         && isReady(state, job)) {
@@ -52,7 +51,7 @@ final class MigrationSteps {
       }
       plan.update(
           obstacle == null
-              ? VolumeJobs.entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING, now).build()
+              ? VolumeJobs.entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING, now).build()
               : VolumeJobs.failed(job, obstacle, now));
     }
   }

@@ -120,7 +120,6 @@ public final class MachineWorld {
   /// Takes the job up to its switch, which the dispatcher commits. No planner has seen that yet.
   public void switchOver(VolumeJob job) {
     step(job);
-    step(job);
     assertThat(fresh(job).getPhase()).isEqualTo(VOLUME_JOB_PHASE_FINISHING);
     world.change(
         ChangeSets.update(

@@ -167,7 +167,6 @@ class MigrationTest {
   void memoryThatIsNeverCopiedFailsTheJob() throws Rejection {
     var job = lab.begin(startBeside(machine("erp")), "a");
     lab.step(job);
-    lab.step(job);
     world.pass(Duration.ofMinutes(11));
     assertThat(lab.fresh(job).getPhase()).isEqualTo(VOLUME_JOB_PHASE_FINISHING);
     world.pass(Duration.ofMinutes(1));

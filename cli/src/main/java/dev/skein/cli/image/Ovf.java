@@ -11,8 +11,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// The machine that an OVF descriptor describes, in the hardware that Skein offers. Pure.
 public final class Ovf {
@@ -39,6 +41,29 @@ public final class Ovf {
           "USB controller",
           "35",
           "sound card");
+
+  private static final Map<String, DiskBus> BUSES =
+      Map.of(
+          "ahci", DiskBus.DISK_BUS_SATA,
+          "vmware.sata.ahci", DiskBus.DISK_BUS_SATA,
+          "lsilogic", DiskBus.DISK_BUS_SCSI,
+          "lsilogicsas", DiskBus.DISK_BUS_SAS,
+          "virtualscsi", DiskBus.DISK_BUS_PVSCSI,
+          "virtio", DiskBus.DISK_BUS_VIRTIO);
+
+  private static final Map<String, NetworkCard> CARDS =
+      Map.ofEntries(
+          Map.entry("e1000", NetworkCard.NETWORK_CARD_E1000),
+          Map.entry("82540em", NetworkCard.NETWORK_CARD_E1000),
+          Map.entry("82543gc", NetworkCard.NETWORK_CARD_E1000),
+          Map.entry("82545em", NetworkCard.NETWORK_CARD_E1000),
+          Map.entry("e1000e", NetworkCard.NETWORK_CARD_E1000E),
+          Map.entry("vmxnet3", NetworkCard.NETWORK_CARD_VMXNET3),
+          Map.entry("pcnet32", NetworkCard.NETWORK_CARD_PCNET),
+          Map.entry("am79c970a", NetworkCard.NETWORK_CARD_PCNET),
+          Map.entry("am79c973", NetworkCard.NETWORK_CARD_PCNET),
+          Map.entry("virtio", NetworkCard.NETWORK_CARD_VIRTIO),
+          Map.entry("virtio-net", NetworkCard.NETWORK_CARD_VIRTIO));
 
   private static final Pattern POWER = Pattern.compile("bytes?(?:\\*(2|10)\\^([0-9]{1,2}))?");
   private static final Pattern PREFIX = Pattern.compile("([kmgt])(?:i?b|[a-z]{3}bytes?)");
@@ -211,18 +236,24 @@ public final class Ovf {
           : replaced("disk controller", "", DiskBus.DISK_BUS_SATA);
     }
     var model = controller.get().text("ResourceSubType");
-    return controller.get().text("ResourceType").equals(IDE)
-        ? DiskBus.DISK_BUS_IDE
-        : switch (model.toLowerCase(Locale.ROOT)) {
-          case "ahci", "vmware.sata.ahci" -> DiskBus.DISK_BUS_SATA;
-          case "lsilogic" -> DiskBus.DISK_BUS_SCSI;
-          case "lsilogicsas" -> DiskBus.DISK_BUS_SAS;
-          case "virtualscsi" -> DiskBus.DISK_BUS_PVSCSI;
-          case "virtio" -> DiskBus.DISK_BUS_VIRTIO;
-          case "virtioscsi", "virtio-scsi" ->
-              replaced("disk controller", model, DiskBus.DISK_BUS_VIRTIO);
-          default -> replaced("disk controller", model, DiskBus.DISK_BUS_SATA);
-        };
+    if (controller.get().text("ResourceType").equals(IDE)) {
+      return DiskBus.DISK_BUS_IDE;
+    }
+    var isVirtio = model.matches("(?i)virtio-?scsi");
+    return known(model, BUSES)
+        .orElseGet(
+            () ->
+                replaced(
+                    "disk controller",
+                    model,
+                    isVirtio ? DiskBus.DISK_BUS_VIRTIO : DiskBus.DISK_BUS_SATA));
+  }
+
+  /// An appliance may list all the models that it runs on.
+  private static <T> Optional<T> known(String models, Map<String, T> known) {
+    return Stream.of(models.toLowerCase(Locale.ROOT).split("[\\s,]+"))
+        .flatMap(model -> Stream.ofNullable(known.get(model)))
+        .findFirst();
   }
 
   private void readDevices() {
@@ -275,14 +306,8 @@ public final class Ovf {
             .findFirst()
             .filter(type -> !type.isEmpty())
             .orElse(subtype);
-    return switch (model.toLowerCase(Locale.ROOT)) {
-      case "e1000", "82540em", "82543gc", "82545em" -> NetworkCard.NETWORK_CARD_E1000;
-      case "e1000e" -> NetworkCard.NETWORK_CARD_E1000E;
-      case "vmxnet3" -> NetworkCard.NETWORK_CARD_VMXNET3;
-      case "pcnet32", "am79c970a", "am79c973" -> NetworkCard.NETWORK_CARD_PCNET;
-      case "virtio", "virtio-net" -> NetworkCard.NETWORK_CARD_VIRTIO;
-      default -> replaced("network card", model, NetworkCard.NETWORK_CARD_E1000);
-    };
+    return known(model, CARDS)
+        .orElseGet(() -> replaced("network card", model, NetworkCard.NETWORK_CARD_E1000));
   }
 
   private void readFirmware() {

@@ -92,6 +92,18 @@ class OvfTest {
   }
 
   @Test
+  void anApplianceThatListsSeveralModelsGetsTheFirstThatIsEmulated() {
+    var ovf =
+        machine(
+            "",
+            item("Item", "ResourceType=6", "InstanceID=3", "ResourceSubType=buslogic, lsilogicsas"),
+            item("Item", "ResourceType=17", "Parent=3", "HostResource=ovf:/disk/a"),
+            item("Item", "ResourceType=10", "ResourceSubType=VMXNET3 virtio"));
+    assertThat(hardware(ovf)).isEqualTo("sas vmxnet3");
+    assertThat(ovf.warnings()).noneMatch(warning -> warning.contains("replaced"));
+  }
+
+  @Test
   void virtualBoxHasFirmwareAndCardInItsOwnSection() {
     var ovf =
         machine(

@@ -125,6 +125,12 @@ class KernelMeshTest {
             .toList());
   }
 
+  /// The first attempt can fail: a process that is being started, such as `nft`, holds copies of
+  /// the old sockets until it runs its program.
+  private static void rebind(Site.Node node, EndpointTable table) {
+    Await.until("the port is bound", () -> node.mesh.apply(table).complete());
+  }
+
   private static String ask(Namespace from, String address) throws IOException {
     try (var socket = from.call(() -> new Socket(address, Site.PORT))) {
       socket.setSoTimeout(60_000);
@@ -137,7 +143,7 @@ class KernelMeshTest {
   void aPortWithAddressesAnswersOnlyAtThoseThatTheNodeHas() throws IOException {
     var open = Site.table(PortOptions.getDefaultInstance(), far);
     var node = site.first;
-    assertThat(node.mesh.apply(at(open, "127.0.0.1", "::1")).complete()).isTrue();
+    rebind(node, at(open, "127.0.0.1", "::1"));
     assertThat(node.run("nft", "list ruleset")).doesNotContain("numgen");
     assertThat(List.of(ask(node.host, "127.0.0.1"), ask(node.host, "::1")))
         .containsOnly("far 10.9.0.1");
@@ -153,7 +159,7 @@ class KernelMeshTest {
         .hasSize(2)
         .allMatch(line -> line.matches(".* (127.0.0.1|\\[::1]):8080 .*"));
 
-    assertThat(node.mesh.apply(at(open, "10.9.0.11", "10.9.0.21")).complete()).isTrue();
+    rebind(node, at(open, "10.9.0.11", "10.9.0.21"));
     assertThat(node.run("nft", "list table ip skein_mesh")).contains("10.9.0.11, 10.9.0.21");
     assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + Site.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");

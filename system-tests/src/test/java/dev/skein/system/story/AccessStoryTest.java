@@ -85,6 +85,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.VolumeAnswers/Deliver", MEMBERS),
           Map.entry("skein.v1.ClusterVolumes/List", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Move", MANAGERS),
+          Map.entry("skein.v1.ClusterVolumes/Migrate", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/ListJobs", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/CancelJob", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Discard", MANAGERS),

@@ -1,6 +1,6 @@
 package dev.skein.manager.member;
 
-import dev.skein.manager.session.dispatch.Intake;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.state.ratis.RaftMember;
 import io.grpc.Status;
 import io.grpc.StatusException;

@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.Upgrades;
+import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
 import dev.skein.manager.session.routing.RoutingFeed;
 import dev.skein.model.Defaults;
@@ -16,7 +17,6 @@ import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
-import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.state.ClusterState;
@@ -33,13 +33,12 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// The leader's decisions about worker sessions: `(event, now)` to effects. It has no thread, clock
 /// or I/O, so it runs in a simulator as on a manager. It decides when sessions begin and end, and
-/// passes each event to the parts that it concerns: [Reports] takes what agents send, and
-/// [Sessions] what they get.
+/// passes each event to the parts that it concerns: [Reports] takes what agents send,
+/// [Sessions] what they get, and each [NodeFeed] handles one feature's messages.
 ///
 /// A commit costs only what it changes: unaffected nodes and services are not examined. `now` must
 /// come from a clock that never jumps, or live nodes would count as dead. Not thread-safe: one
@@ -56,12 +55,11 @@ public final class DispatcherCore {
   private final RoutingFeed routing;
   private final VolumeFeed volumes;
   private final Presence presence;
+  private final List<NodeFeed> feeds;
 
   private ClusterState state;
   private DispatcherTiming timing;
   private ManagerList managers;
-
-  private long proposals;
 
   /// Begins a leadership.
   ///
@@ -77,9 +75,15 @@ public final class DispatcherCore {
     reports = new Reports(sessions, state, timing.period());
     presence = new Presence(state, timing, standstill, sessions::warn, now);
     mesh = new MeshTable(state);
-    networks = new NetworkFeed(state, sessions::sendNetworks);
-    routing = new RoutingFeed(state, this::sendRouting);
+    networks =
+        new NetworkFeed(
+            state,
+            (nodeId, update) ->
+                sessions.send(nodeId, DispatcherMessage.newBuilder().setNetworks(update)));
+    routing = new RoutingFeed(sessions, state, () -> mesh.wakeAt() == null);
     volumes = new VolumeFeed(sessions, state);
+    // A node gets the messages of one event in this order.
+    feeds = List.of(routing, volumes, new HolderNudges(sessions));
     drains = new Drains(state, mesh, networks, sessions::mayBeSignalled, now);
     managers = managers(state);
   }
@@ -128,12 +132,11 @@ public final class DispatcherCore {
     networks.subscribe(nodeId, hello.getDescription());
     sessions.send(opened, DispatcherMessage.newBuilder().setNode(node));
     sessions.send(opened, DispatcherMessage.newBuilder().setManagers(managers));
-    routing.subscribe(nodeId, opened.featureLevel);
-    volumes.send(opened);
+    feeds.forEach(feed -> feed.opened(nodeId, opened.featureLevel));
     sessions.assignAll(opened, state);
     sessions.sendMesh(opened, mesh.complete());
     drains.opened(state, nodeId);
-    HolderNudges.opened(sessions, opened, hello, state);
+    feeds.forEach(feed -> feed.assigned(nodeId, opened.featureLevel, state));
     try {
       reports.report(opened, hello.getTasksList(), now);
     } catch (StatusException refused) {
@@ -176,8 +179,8 @@ public final class DispatcherCore {
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
       case NETWORKS_APPLIED ->
           drains.applied(from.nodeId, message.getNetworksApplied().getSequence());
-      case ROUTING_APPLIED -> routing.applied(from.nodeId, message.getRoutingApplied().getIndex());
-      case VOLUME_REPORT -> volumes.reported(from.nodeId, message.getVolumeReport());
+      case ROUTING_APPLIED, VOLUME_REPORT ->
+          feeds.forEach(feed -> feed.received(from.nodeId, message));
       case STATS -> reports.measured(from.nodeId, message.getStats());
       case MESH_WAITING -> reports.wanted(message.getMeshWaiting().getServiceIdsList());
       case DESCRIPTION -> {
@@ -220,9 +223,7 @@ public final class DispatcherCore {
       case Commit commit -> {
         mesh.committed(commit);
         networks.committed(commit);
-        routing.committed(commit);
-        volumes.committed(commit);
-        HolderNudges.committed(sessions, commit);
+        feeds.forEach(feed -> feed.committed(commit));
         for (var change : commit.changes()) {
           var task = change.of(Kinds.TASK);
           var node = change.of(Kinds.NODE);
@@ -240,8 +241,7 @@ public final class DispatcherCore {
         // The missed changes are unknown, so every agent starts over with the current state.
         mesh.reset(state);
         networks.reset(state);
-        routing.reset(state);
-        volumes.reset(state);
+        feeds.forEach(feed -> feed.reset(state));
         clusterChanged();
         for (var session : List.copyOf(sessions.all())) {
           end(session, Status.Code.UNAVAILABLE, "the manager has to begin again", now);
@@ -259,7 +259,9 @@ public final class DispatcherCore {
   public List<DispatchEffect> proposed(long proposal, ProposalOutcome outcome, Instant now) {
     if (!presence.proposed(proposal, outcome, now)) {
       reports.proposed(proposal, outcome, now);
-      volumes.proposed(proposal, outcome, now);
+      if (!(outcome instanceof ProposalOutcome.Committed)) {
+        feeds.forEach(feed -> feed.proposalFailed(proposal, now));
+      }
     }
     return finish(now);
   }
@@ -279,9 +281,14 @@ public final class DispatcherCore {
 
   /// The latest time for the next [#tick]; null when only an event can cause work.
   public @Nullable Instant wakeAt() {
-    return Times.earlier(
-        Times.earlier(presence.wakeAt(), drains.wakeAt()),
-        Times.earlier(mesh.wakeAt(), Times.earlier(reports.wakeAt(), volumes.wakeAt())));
+    var first =
+        Times.earlier(
+            Times.earlier(presence.wakeAt(), drains.wakeAt()),
+            Times.earlier(mesh.wakeAt(), reports.wakeAt()));
+    for (var feed : feeds) {
+      first = Times.earlier(first, feed.wakeAt());
+    }
+    return first;
   }
 
   /// The key of a node's session; null without one.
@@ -405,16 +412,10 @@ public final class DispatcherCore {
     sessions.add(new DispatchEffect.End(session.key, code, reason));
   }
 
-  private void sendRouting(String nodeId, RoutingUpdate update) {
-    sessions.send(
-        Objects.requireNonNull(sessions.of(nodeId)),
-        DispatcherMessage.newBuilder().setRouting(update));
-  }
-
   private void drop(NodeSession session) {
     sessions.close(session);
     networks.unsubscribe(session.nodeId);
-    routing.unsubscribe(session.nodeId);
+    feeds.forEach(feed -> feed.closed(session.nodeId));
     reports.closed(session);
   }
 
@@ -425,15 +426,12 @@ public final class DispatcherCore {
     for (var session : sessions.all()) {
       sessions.sendMesh(session, update);
     }
-    if (mesh.wakeAt() == null) {
-      routing.settle();
-    }
     // A node must know that a migration has switched before it loses or gets the task.
-    volumes.flush(() -> ++proposals, now);
+    feeds.forEach(feed -> feed.flush(now));
     sessions.assignChanges(state);
-    reports.write(() -> ++proposals, now);
+    reports.write(sessions::nextProposal, now);
     presence
-        .writes(state, now, () -> ++proposals)
+        .writes(state, now, sessions::nextProposal)
         .forEach((number, set) -> sessions.add(new DispatchEffect.Propose(number, set)));
     return sessions.takeEffects();
   }

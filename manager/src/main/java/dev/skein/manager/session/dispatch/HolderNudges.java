@@ -1,7 +1,8 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.model.Features;
-import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
@@ -15,19 +16,25 @@ import java.util.Objects;
 import java.util.TreeSet;
 
 /// Tells nodes when to ask for the images that they are to keep.
-final class HolderNudges {
-  private HolderNudges() {}
+public final class HolderNudges implements NodeFeed {
+  private final FeedOutput output;
 
-  /// A session has begun. An older program would not know the message.
-  static void opened(Sessions sessions, NodeSession session, AgentHello hello, ClusterState state) {
-    if (hello.getDescription().getFeatureLevel() >= Feature.FEATURE_MACHINES_VALUE
-        && StoredImages.holdings(state, session.nodeId).findAny().isPresent()) {
-      nudge(sessions, session);
+  public HolderNudges(FeedOutput output) {
+    this.output = output;
+  }
+
+  /// Nudges a node that holds images. An older program would not know the message.
+  @Override
+  public void assigned(String nodeId, int featureLevel, ClusterState state) {
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE
+        && StoredImages.holdings(state, nodeId).findAny().isPresent()) {
+      nudge(nodeId);
     }
   }
 
   /// Nudges the nodes that have gained or lost an image, or are to copy one.
-  static void committed(Sessions sessions, Commit commit) {
+  @Override
+  public void committed(Commit commit) {
     var nodeIds = new TreeSet<String>();
     for (var each : commit.changes()) {
       var change = each.of(Kinds.IMAGE);
@@ -44,19 +51,16 @@ final class HolderNudges {
       }
     }
     for (var nodeId : nodeIds) {
-      var session = sessions.of(nodeId);
       var node = commit.after().node(nodeId);
-      if (session != null
-          && node != null
-          && Features.level(node) >= Feature.FEATURE_MACHINES_VALUE) {
-        nudge(sessions, session);
+      if (node != null && Features.level(node) >= Feature.FEATURE_MACHINES_VALUE) {
+        nudge(nodeId);
       }
     }
   }
 
-  private static void nudge(Sessions sessions, NodeSession session) {
-    sessions.send(
-        session,
+  private void nudge(String nodeId) {
+    output.send(
+        nodeId,
         DispatcherMessage.newBuilder().setHoldingsChanged(HoldingsChanged.getDefaultInstance()));
   }
 }

@@ -2,12 +2,10 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
-import dev.skein.proto.v1.VolumeOrder;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// One agent's open session and the changes still to be sent to it.
 ///
@@ -22,9 +20,6 @@ final class NodeSession {
 
   /// Whether the node's mesh table has the routes.
   boolean hasRoutes;
-
-  /// The orders that the node has had in this session; null before the first.
-  @Nullable List<VolumeOrder> volumeOrders;
 
   private long sequence;
   private final Map<String, AssignedTask> updated = new LinkedHashMap<>();

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ClusterState;
 import java.net.InetAddress;

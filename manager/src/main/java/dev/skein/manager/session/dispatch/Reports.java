@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.Features;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -93,9 +94,9 @@ final class Reports {
             .withDescription("task %s is not one of node %s".formatted(task.getId(), from.nodeId))
             .asException();
       }
-      var status = intake.status(update.getStatus());
+      var status = new NodeIntake(intake).status(update.getStatus());
       if (status != null) {
-        told(task, Intake.atLevel(Features.level(state.cluster()), status), now);
+        told(task, NodeIntake.atLevel(Features.level(state.cluster()), status), now);
       }
     }
     remark(from.nodeId, intake);
@@ -160,7 +161,7 @@ final class Reports {
   /// @param write gets the description when it is the node's turn to write
   void described(String nodeId, NodeDescription told, Consumer<NodeDescription> write) {
     var intake = new Intake();
-    var description = intake.description(told);
+    var description = new NodeIntake(intake).description(told);
     remark(nodeId, intake);
     var node = state.node(nodeId);
     var isKnown = node != null && node.getDescription().equals(description);

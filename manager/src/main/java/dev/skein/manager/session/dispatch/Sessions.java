@@ -1,10 +1,13 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.FileDelivery;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Assignments;
+import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshUpdate;
-import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TasksDrained;
@@ -17,7 +20,6 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -25,11 +27,12 @@ import org.jspecify.annotations.Nullable;
 /// assignments are collected, so that an agent gets one message for a commit.
 ///
 /// Not thread-safe: owned by the dispatcher's core.
-final class Sessions {
+final class Sessions implements FeedOutput {
   private final Map<Long, NodeSession> byKey = new HashMap<>();
   private final Map<String, NodeSession> byNode = new HashMap<>();
   private final Set<NodeSession> touched = new LinkedHashSet<>();
   private final List<DispatchEffect> effects = new ArrayList<>();
+  private long proposals;
 
   void open(NodeSession session) {
     byKey.put(session.key, session);
@@ -134,12 +137,6 @@ final class Sessions {
     send(session, DispatcherMessage.newBuilder().setAssignments(assignments));
   }
 
-  void sendNetworks(String nodeId, NetworkUpdate update) {
-    send(
-        Objects.requireNonNull(byNode.get(nodeId)),
-        DispatcherMessage.newBuilder().setNetworks(update));
-  }
-
   void sendMesh(NodeSession session, List<MeshUpdate> parts) {
     for (var whole : parts) {
       var part = session.hasRoutes ? whole : MeshTable.withoutRoutes(whole);
@@ -151,6 +148,26 @@ final class Sessions {
 
   void send(NodeSession session, DispatcherMessage.Builder message) {
     add(new DispatchEffect.Send(session.key, message.build()));
+  }
+
+  @Override
+  public void send(String nodeId, DispatcherMessage.Builder message) {
+    var session = byNode.get(nodeId);
+    if (session != null) {
+      send(session, message);
+    }
+  }
+
+  @Override
+  public long propose(ChangeSet set) {
+    var number = nextProposal();
+    add(new DispatchEffect.Propose(number, set));
+    return number;
+  }
+
+  /// Returns a proposal number that was not used before.
+  long nextProposal() {
+    return ++proposals;
   }
 
   void warn(String nodeId, String message) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.ImageName;
 import dev.skein.model.Mounts;
 import dev.skein.proto.v1.KeptDisk;
@@ -12,7 +13,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 
 /// As [Intake], for what nodes say about virtual machines.
-final class VmIntake {
+public final class VmIntake {
   private static final int NAME_CHARS = 64;
   private static final int MACHINE_TYPES = 128;
   private static final int CPU_MODELS = 256;
@@ -20,7 +21,7 @@ final class VmIntake {
 
   private VmIntake() {}
 
-  static VmSupport support(Intake intake, VmSupport told) {
+  public static VmSupport support(Intake intake, VmSupport told) {
     return VmSupport.newBuilder()
         .setAccelerator(known(told.getAccelerator()))
         .setQemuVersion(name(intake, told.getQemuVersion()))
@@ -31,7 +32,7 @@ final class VmIntake {
   }
 
   /// One disk of each image comes first, so that the limit leaves images in use.
-  static List<KeptDisk> disks(Intake intake, List<KeptDisk> told) {
+  public static List<KeptDisk> disks(Intake intake, List<KeptDisk> told) {
     var images = new HashSet<String>();
     var ranked = new LinkedHashSet<KeptDisk>();
     told.stream().filter(disk -> images.add(disk.getImage())).forEach(ranked::add);
@@ -56,7 +57,7 @@ final class VmIntake {
     return taken;
   }
 
-  static VmStatus status(Intake intake, VmStatus told) {
+  public static VmStatus status(Intake intake, VmStatus told) {
     var hardware = told.getHardware();
     return VmStatus.newBuilder()
         .setAccelerator(known(told.getAccelerator()))

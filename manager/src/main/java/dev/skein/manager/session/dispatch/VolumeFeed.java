@@ -8,9 +8,13 @@ import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.feed.Assignment;
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
+import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.VolumeJob;
@@ -26,13 +30,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// nothing while no node has work.
 ///
 /// Not thread-safe: owned by the dispatcher's core.
-final class VolumeFeed {
+public final class VolumeFeed implements NodeFeed {
   private static final int PORT_MAX = 65_535;
 
   /// How long a migration may make no progress once its disks are copied. The guest may be paused.
@@ -49,8 +53,14 @@ final class VolumeFeed {
   /// The same before, which includes the pull of the image.
   private static final Duration COPYING_STALL_MAX = Duration.ofMinutes(10);
 
-  private final Sessions sessions;
+  private final FeedOutput output;
   private final VolumeWrites writes = new VolumeWrites();
+
+  /// The nodes that have a session, and a program that takes orders.
+  private final Set<String> subscribed = new HashSet<>();
+
+  /// By node: the latest orders of its session.
+  private final Map<String, List<VolumeOrder>> sent = new HashMap<>();
 
   /// By node: the jobs in which it has work.
   private final Map<String, Set<String>> jobsOf = new TreeMap<>();
@@ -74,14 +84,35 @@ final class VolumeFeed {
     private VolumeReport target = VolumeReport.getDefaultInstance();
   }
 
-  VolumeFeed(Sessions sessions, ClusterState state) {
-    this.sessions = sessions;
+  public VolumeFeed(FeedOutput output, ClusterState state) {
+    this.output = output;
     this.state = state;
     reset(state);
   }
 
-  /// Starts over from a state. All sessions must end.
-  void reset(ClusterState from) {
+  @Override
+  public void opened(String nodeId, int featureLevel) {
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
+      subscribed.add(nodeId);
+      send(nodeId);
+    }
+  }
+
+  @Override
+  public void closed(String nodeId) {
+    subscribed.remove(nodeId);
+    sent.remove(nodeId);
+  }
+
+  @Override
+  public void received(String nodeId, AgentMessage message) {
+    if (message.hasVolumeReport()) {
+      reported(nodeId, message.getVolumeReport());
+    }
+  }
+
+  @Override
+  public void reset(ClusterState from) {
     state = from;
     jobsOf.clear();
     heard.clear();
@@ -89,7 +120,8 @@ final class VolumeFeed {
     from.objects(Kinds.VOLUME_JOB).values().forEach(job -> index(null, job));
   }
 
-  void committed(Commit commit) {
+  @Override
+  public void committed(Commit commit) {
     state = commit.after();
     for (var change : commit.changes()) {
       var job = change.of(Kinds.VOLUME_JOB);
@@ -134,7 +166,7 @@ final class VolumeFeed {
   }
 
   /// Takes a report, unless it is about another phase or about a job of other nodes.
-  void reported(String nodeId, VolumeReport told) {
+  private void reported(String nodeId, VolumeReport told) {
     var job = state.objects(Kinds.VOLUME_JOB).get(told.getJobId());
     var known = heard.get(told.getJobId());
     if (job == null
@@ -160,7 +192,7 @@ final class VolumeFeed {
   }
 
   /// The progress of the jobs in their present phases, by their ids.
-  Map<String, VolumeProgress> progress() {
+  public Map<String, VolumeProgress> progress() {
     var all = new HashMap<String, VolumeProgress>();
     heard.forEach(
         (id, known) -> {
@@ -175,19 +207,13 @@ final class VolumeFeed {
   }
 
   /// Sends the orders that have changed, and proposes what the nodes have reported.
-  ///
-  /// @param number supplies the next proposal number
-  void flush(LongSupplier number, Instant now) {
-    for (var nodeId : dirty) {
-      var session = sessions.of(nodeId);
-      if (session != null) {
-        send(session);
-      }
-    }
+  @Override
+  public void flush(Instant now) {
+    dirty.stream().filter(subscribed::contains).forEach(this::send);
     dirty.clear();
     stallsAt.replaceAll(
         (id, at) -> at != null && now.isBefore(at) ? at : nextStall(job(id), at != null, now));
-    writes.next(state, number, now).forEach(sessions::add);
+    writes.propose(state, output, now);
   }
 
   private Instant nextStall(VolumeJob job, boolean hasStalled, Instant now) {
@@ -200,12 +226,13 @@ final class VolumeFeed {
     return now.plus(limit);
   }
 
-  /// As [VolumeWrites#ended].
-  void proposed(long number, ProposalOutcome outcome, Instant now) {
-    writes.ended(number, outcome, now);
+  @Override
+  public void proposalFailed(long proposal, Instant now) {
+    writes.failed(proposal, now);
   }
 
-  @Nullable Instant wakeAt() {
+  @Override
+  public @Nullable Instant wakeAt() {
     var first = writes.wakeAt();
     for (var at : stallsAt.values()) {
       first = Times.earlier(first, at);
@@ -214,32 +241,28 @@ final class VolumeFeed {
   }
 
   /// Sends a node its orders, unless its session has had the same.
-  void send(NodeSession session) {
-    if (session.featureLevel < Feature.FEATURE_MACHINES_VALUE) {
-      return;
-    }
+  private void send(String nodeId) {
     var orders = new ArrayList<VolumeOrder>();
-    for (var id : jobsOf.getOrDefault(session.nodeId, Set.of())) {
+    for (var id : jobsOf.getOrDefault(nodeId, Set.of())) {
       var job = job(id);
-      var order = order(job, session.nodeId);
+      var order = order(job, nodeId);
       try {
-        if (runsRestic(job, session.nodeId)) {
+        if (runsRestic(job, nodeId)) {
           order.setRepository(RepositoryAccesses.of(state, job.getBackup().getRepository()));
         }
       } catch (Rejection lacking) {
         // A backup that is done must unseal its volumes all the same.
         if (VolumeJobs.isBeforeSwitch(job)) {
           var failure = VolumeReport.newBuilder().setJobId(id).setPhase(job.getPhase());
-          writes.add(session.nodeId, failure.setError(lacking.getMessage()).build());
+          writes.add(nodeId, failure.setError(lacking.getMessage()).build());
           continue;
         }
       }
       orders.add(order.build());
     }
-    if (!orders.equals(session.volumeOrders)) {
-      session.volumeOrders = orders;
+    if (!orders.equals(sent.put(nodeId, orders))) {
       var message = VolumeOrders.newBuilder().setIndex(state.index()).addAllOrders(orders);
-      sessions.send(session, DispatcherMessage.newBuilder().setVolumeOrders(message));
+      output.send(nodeId, DispatcherMessage.newBuilder().setVolumeOrders(message));
     }
   }
 

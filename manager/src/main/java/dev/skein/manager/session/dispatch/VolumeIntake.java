@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.Mounts;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeVolumeNames;
@@ -13,16 +14,16 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /// As [Intake], for reports about jobs on volumes.
-final class VolumeIntake {
+public final class VolumeIntake {
   private static final int MESSAGE_CHARS = 1_024;
 
   /// Room for the names of a node's volumes in its description.
-  static final int NAMES_CHARS = 16 << 10;
+  public static final int NAMES_CHARS = 16 << 10;
 
   private VolumeIntake() {}
 
   /// The volumes with data get the room first.
-  static NodeVolumeNames names(NodeVolumeNames told) {
+  public static NodeVolumeNames names(NodeVolumeNames told) {
     var taken = NodeVolumeNames.newBuilder();
     var room = take(told.getWithDataList(), NAMES_CHARS, taken::addWithData);
     room = take(told.getWithoutDataList(), room, taken::addWithoutData);

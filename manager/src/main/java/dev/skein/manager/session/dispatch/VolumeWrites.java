@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.VolumeJobs;
+import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
@@ -18,12 +19,10 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -81,11 +80,8 @@ final class VolumeWrites {
         .toList();
   }
 
-  /// The proposals that are due.
-  ///
-  /// @param number supplies the next proposal number
-  List<DispatchEffect> next(ClusterState state, LongSupplier number, Instant now) {
-    var proposals = new ArrayList<DispatchEffect>();
+  /// Proposes the writes that are due.
+  void propose(ClusterState state, FeedOutput output, Instant now) {
     for (var id : List.copyOf(writes.keySet())) {
       var write = Objects.requireNonNull(writes.get(id));
       var job = state.objects(Kinds.VOLUME_JOB).get(id);
@@ -97,13 +93,11 @@ final class VolumeWrites {
         writes.remove(id);
       } else if (!versions(state, job).equals(write.proposedOn)
           || (write.retryAt != null && !now.isBefore(write.retryAt))) {
-        write.proposal = number.getAsLong();
+        write.proposal = output.propose(ChangeSets.of(now, changes));
         write.proposedOn = versions(state, job);
         write.retryAt = null;
-        proposals.add(new DispatchEffect.Propose(write.proposal, ChangeSets.of(now, changes)));
       }
     }
-    return proposals;
   }
 
   private static List<Version> versions(ClusterState state, VolumeJob job) {
@@ -202,10 +196,10 @@ final class VolumeWrites {
     return next.build();
   }
 
-  /// Takes the outcome of a proposal, unless that is none of these writes.
-  void ended(long number, ProposalOutcome outcome, Instant now) {
+  /// Schedules a retry of the write that a failed proposal carried, if there is such a write.
+  void failed(long number, Instant now) {
     for (var write : writes.values()) {
-      if (write.proposal == number && !(outcome instanceof ProposalOutcome.Committed)) {
+      if (write.proposal == number) {
         write.retryAt = now.plus(RETRY_AFTER);
       }
     }

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.log;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.session.dispatch.Intake;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.PublishLogsMessage;

@@ -1,11 +1,16 @@
 package dev.skein.manager.session.routing;
 
 import dev.skein.manager.fact.ClusterRoutes;
+import dev.skein.manager.session.feed.FeedOutput;
+import dev.skein.manager.session.feed.NodeFeed;
+import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -13,18 +18,19 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 
 /// Sends [RoutingContent] to the nodes that serve routes, and keeps their confirmations.
 ///
 /// What is new goes out before the mesh's table of the same commit, and removals and the index
 /// follow that table. So a node never has a route without its certificate or its password file. Not
 /// thread-safe: owned by the dispatcher's core.
-public final class RoutingFeed {
+public final class RoutingFeed implements NodeFeed {
 
   private static final RoutingUpdate NOTHING = RoutingUpdate.newBuilder().setComplete(true).build();
 
-  private final BiConsumer<String, RoutingUpdate> send;
+  private final FeedOutput output;
+  private final BooleanSupplier isMeshSent;
   private final Set<String> subscribed = new HashSet<>();
   private final Map<String, Progress> serving = new TreeMap<>();
 
@@ -39,35 +45,35 @@ public final class RoutingFeed {
     private long applied;
   }
 
-  /// @param send takes a subscribed node's id and its next message
-  public RoutingFeed(ClusterState state, BiConsumer<String, RoutingUpdate> send) {
+  /// @param isMeshSent tells whether the nodes have been sent the mesh's latest table
+  public RoutingFeed(FeedOutput output, ClusterState state, BooleanSupplier isMeshSent) {
     this.state = state;
-    this.send = send;
+    this.output = output;
+    this.isMeshSent = isMeshSent;
     content = new RoutingContent(state);
   }
 
-  /// Starts over from a state. All sessions must end.
+  @Override
   public void reset(ClusterState from) {
     state = from;
     content = new RoutingContent(from);
   }
 
-  /// Sends a node all that it needs, and the changes from now on.
-  ///
-  /// @param level of the node's program; an older one gets nothing
-  public void subscribe(String nodeId, int level) {
-    if (level >= Feature.FEATURE_MACHINES_VALUE) {
+  /// Sends a node all that it needs, and the changes from now on. An older program gets nothing.
+  @Override
+  public void opened(String nodeId, int featureLevel) {
+    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
       subscribed.add(nodeId);
       if (serves(nodeId)) {
         begin(nodeId);
       } else {
-        send.accept(nodeId, NOTHING);
+        send(nodeId, NOTHING);
       }
     }
   }
 
-  /// The node's session has ended.
-  public void unsubscribe(String nodeId) {
+  @Override
+  public void closed(String nodeId) {
     subscribed.remove(nodeId);
     serving.remove(nodeId);
     unsettled.remove(nodeId);
@@ -85,8 +91,12 @@ public final class RoutingFeed {
   }
 
   private void tell(String nodeId, List<RoutingUpdate> parts) {
-    parts.forEach(part -> send.accept(nodeId, part));
+    parts.forEach(part -> send(nodeId, part));
     unsettled.add(nodeId);
+  }
+
+  private void send(String nodeId, RoutingUpdate update) {
+    output.send(nodeId, DispatcherMessage.newBuilder().setRouting(update));
   }
 
   private void broadcast(List<RoutingUpdate> parts) {
@@ -96,6 +106,7 @@ public final class RoutingFeed {
   }
 
   /// Sends what a commit adds or changes. Must come before the mesh's update.
+  @Override
   public void committed(Commit commit) {
     state = commit.after();
     var added = content.committed(commit);
@@ -115,25 +126,31 @@ public final class RoutingFeed {
     unsettled.addAll(turned);
   }
 
-  /// Sends removals, and asks for confirmations. The nodes must have the mesh's latest table.
-  public void settle() {
+  /// Sends removals, and asks for confirmations, once the nodes have the mesh's latest table.
+  @Override
+  public void flush(Instant now) {
+    if (!isMeshSent.getAsBoolean()) {
+      return;
+    }
     broadcast(content.dropUnused());
     for (var nodeId : unsettled) {
       var progress = serving.get(nodeId);
       if (progress == null) {
-        send.accept(nodeId, NOTHING);
+        send(nodeId, NOTHING);
       } else {
         progress.sent = state.index();
-        send.accept(nodeId, RoutingUpdate.newBuilder().setIndex(state.index()).build());
+        send(nodeId, RoutingUpdate.newBuilder().setIndex(state.index()).build());
       }
     }
     unsettled.clear();
   }
 
-  /// A node confirms an index. One beyond those that it was sent counts for nothing.
-  public void applied(String nodeId, long index) {
+  /// Takes a node's confirmation of an index, unless the node was not sent that index yet.
+  @Override
+  public void received(String nodeId, AgentMessage message) {
+    var index = message.getRoutingApplied().getIndex();
     var progress = serving.get(nodeId);
-    if (progress != null && index <= progress.sent) {
+    if (message.hasRoutingApplied() && progress != null && index <= progress.sent) {
       progress.applied = Math.max(progress.applied, index);
     }
   }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.session.feed.Assignment;
 import dev.skein.model.Features;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.TaskSpec;

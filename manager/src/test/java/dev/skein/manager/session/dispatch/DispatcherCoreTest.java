@@ -17,6 +17,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.model.Features;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;

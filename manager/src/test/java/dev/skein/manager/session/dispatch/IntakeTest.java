@@ -6,6 +6,7 @@ import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import com.google.protobuf.Timestamp;
 import com.google.protobuf.UnknownFieldSet;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.DiscreteGenericResource;
@@ -78,8 +79,8 @@ final class IntakeTest {
             "1 of 2 generic resources left out",
             resources(
                 Resources.newBuilder()
-                    .addGenericResources(discrete("gpu", Intake.COUNT))
-                    .addGenericResources(discrete("gpu", Intake.COUNT)))),
+                    .addGenericResources(discrete("gpu", NodeIntake.COUNT))
+                    .addGenericResources(discrete("gpu", NodeIntake.COUNT)))),
         arguments(
             "generic resources left out",
             resources(Resources.newBuilder().addGenericResources(named("gpu", LONG)))),
@@ -96,14 +97,14 @@ final class IntakeTest {
   @ParameterizedTest
   @MethodSource("descriptionsBeyondTheLimits")
   void whatIsTooMuchOfADescriptionIsLeftOutAndNamed(String remark, NodeDescription.Builder told) {
-    var taken = intake.description(told.build());
+    var taken = new NodeIntake(intake).description(told.build());
 
     assertThat(intake.remarks()).contains(remark).hasSizeLessThan(1_000);
     assertThat(taken.getSerializedSize()).isLessThan(Limits.BYTES_PER_OBJECT / 2);
     assertThat(taken.toString()).doesNotContain("\\033");
     assertThat(taken.getPlatform().getArchitecture()).startsWith("x");
     var again = new Intake();
-    assertThat(again.description(taken)).isEqualTo(taken);
+    assertThat(new NodeIntake(again).description(taken)).isEqualTo(taken);
     assertThat(again.remarks()).isEmpty();
   }
 
@@ -117,7 +118,7 @@ final class IntakeTest {
       told.addCapabilities(Capability.newBuilder().setName("c" + i).setReason(wide));
     }
 
-    assertThat(intake.description(told.build()).getSerializedSize())
+    assertThat(new NodeIntake(intake).description(told.build()).getSerializedSize())
         .isLessThan(Limits.BYTES_PER_OBJECT);
   }
 
@@ -145,17 +146,18 @@ final class IntakeTest {
   @ParameterizedTest
   @MethodSource("statusesBeyondTheLimits")
   void whatIsTooMuchOfAStatusIsLeftOutAndNamed(String remark, TaskStatus.Builder told) {
-    var taken = requireNonNull(intake.status(told.build()));
+    var taken = requireNonNull(new NodeIntake(intake).status(told.build()));
 
     assertThat(intake.remarks()).contains(remark);
     assertThat(taken.getState()).isEqualTo(TaskState.TASK_STATE_RUNNING);
     assertThat(taken.getSerializedSize()).isLessThan(16 << 10);
-    assertThat(new Intake().status(taken)).isEqualTo(taken);
+    assertThat(new NodeIntake(new Intake()).status(taken)).isEqualTo(taken);
   }
 
   @Test
   void aStatusOfAnUnknownStateIsNone() {
-    assertThat(intake.status(TaskStatus.newBuilder().setStateValue(77).build())).isNull();
+    assertThat(new NodeIntake(intake).status(TaskStatus.newBuilder().setStateValue(77).build()))
+        .isNull();
     assertThat(intake.remarks()).contains("state 77");
   }
 
@@ -171,14 +173,14 @@ final class IntakeTest {
             .setUnknownFields(later)
             .build();
 
-    assertThat(intake.description(told))
+    assertThat(new NodeIntake(intake).description(told))
         .isEqualTo(NodeDescription.newBuilder().setPlatform(Platform.getDefaultInstance()).build());
   }
 
   @Test
   void aTextIsNeverCutInTheMiddleOfACharacter() {
     var told = running().setErr("x".repeat(Intake.TEXT_CHARS - 1) + "\uD83D\uDC0D").build();
-    var taken = requireNonNull(intake.status(told));
+    var taken = requireNonNull(new NodeIntake(intake).status(told));
 
     assertThat(taken.getErr()).isEqualTo("x".repeat(Intake.TEXT_CHARS - 1));
   }

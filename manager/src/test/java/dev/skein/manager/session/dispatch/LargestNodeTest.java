@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.session.feed.Intake;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.state.Limits;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,7 @@ final class LargestNodeTest {
           .setTarget("a")
           .addNames("");
     }
-    var taken = new Intake().description(told.build());
+    var taken = new NodeIntake(new Intake()).description(told.build());
 
     var world = new World().node("n1", node -> node.setDescription(taken)).settle();
 

@@ -11,6 +11,7 @@ import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.query.explain.RouteListing;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.feed.Assignment;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.RouteText;

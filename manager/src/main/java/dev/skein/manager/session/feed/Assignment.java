@@ -1,4 +1,4 @@
-package dev.skein.manager.session.dispatch;
+package dev.skein.manager.session.feed;
 
 import dev.skein.manager.fact.KeptDisks;
 import dev.skein.manager.fact.RoutePorts;
@@ -21,18 +21,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the assignments sent to nodes. Pure functions of the replicated state.
-final class Assignment {
+public final class Assignment {
 
   private Assignment() {}
 
   /// Whether the scheduler has assigned the task to a node.
-  static boolean isAssigned(Task task) {
+  public static boolean isAssigned(Task task) {
     return !task.getNodeId().isEmpty()
         && !TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_ASSIGNED);
   }
 
   /// The update that a change sends to the task's node; null for none.
-  static @Nullable AssignedTask update(ClusterState state, ObjectChange<Task> change) {
+  public static @Nullable AssignedTask update(ClusterState state, ObjectChange<Task> change) {
     var before = change.before();
     var after = change.after();
     if (after == null || !isAssigned(after)) {
@@ -49,7 +49,7 @@ final class Assignment {
   }
 
   /// The task with everything its node needs to run it. Ended tasks carry no spec.
-  static AssignedTask full(ClusterState state, Task task) {
+  public static AssignedTask full(ClusterState state, Task task) {
     var assigned = withReplica(state, task);
     var service = state.service(task.getServiceId());
     if (service == null || TaskStates.isTerminal(task.getStatus().getState())) {
@@ -104,7 +104,7 @@ final class Assignment {
 
   /// The service's ports at the task's revision. At the current revision they include the allocated
   /// published ports. Those for routes come last.
-  static List<PortConfig> ports(ClusterState state, Task task) {
+  public static List<PortConfig> ports(ClusterState state, Task task) {
     var service = state.service(task.getServiceId());
     var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
     if (service == null || revision == null) {

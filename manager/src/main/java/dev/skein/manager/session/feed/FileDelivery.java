@@ -1,4 +1,4 @@
-package dev.skein.manager.session.dispatch;
+package dev.skein.manager.session.feed;
 
 import dev.skein.model.FileReference;
 import dev.skein.model.TaskStates;
@@ -16,14 +16,14 @@ import java.util.stream.Stream;
 
 /// Chooses the secrets and configs that a node gets: only those of its tasks that are yet to start.
 /// Pure.
-final class FileDelivery {
+public final class FileDelivery {
   /// A message is full at this size; one more file keeps it far below the limit of messages.
-  static final int PART_BYTES = 2 << 20;
+  public static final int PART_BYTES = 2 << 20;
 
   private FileDelivery() {}
 
   /// The messages to send before these assignments. They hold each file once.
-  static List<AssignedFiles> before(Assignments assignments, ClusterState state) {
+  public static List<AssignedFiles> before(Assignments assignments, ClusterState state) {
     var files = new LinkedHashMap<String, Config>();
     for (var assigned : assignments.getUpdatedList()) {
       var task = assigned.getTask();

@@ -29,7 +29,7 @@ record Builder(Kind kind, Tool tool) {
 
   /// Takes or passes over a builder.
   @FunctionalInterface
-  interface Choice {
+  public interface Choice {
     boolean takes(Builder builder) throws IOException;
   }
 

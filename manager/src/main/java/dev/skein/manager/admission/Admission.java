@@ -10,16 +10,12 @@ import dev.skein.manager.rights.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
-import dev.skein.model.ServiceCounts;
-import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveServiceRequest;
-import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UserRole;
-import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.ratis.PeerStatus;
@@ -64,32 +60,7 @@ public final class Admission {
 
   /// Validates the labels of an object.
   public static void requireValidLabels(Kind<?> kind, Map<String, String> labels) throws Rejection {
-    ServiceSpecRules.checkLabels(kind.toString(), labels);
-  }
-
-  /// A service's spec as it is stored, except that its networks have no ids yet.
-  public static ServiceSpec tidied(ServiceSpec spec) {
-    return ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec));
-  }
-
-  /// An accepted mutation.
-  ///
-  /// @param id id of the changed object
-  /// @param changes changes to propose; empty if there is nothing to do
-  /// @param warnings for the user
-  public record Admitted(String id, List<Change> changes, List<String> warnings) {
-    public Admitted {
-      changes = List.copyOf(changes);
-      warnings = List.copyOf(warnings);
-    }
-
-    static Admitted of(String id, Change change) {
-      return new Admitted(id, List.of(change), List.of());
-    }
-
-    Admitted with(List<String> warnings) {
-      return new Admitted(id, changes, warnings);
-    }
+    SpecLimits.checkLabels(kind.toString(), labels);
   }
 
   /// Checks that the principal may ask for the mutation, and validates it.
@@ -202,16 +173,5 @@ public final class Admission {
           "the cluster has its limit of %d %ss: remove some first", kind.limit(), kind);
     }
     return admitted;
-  }
-
-  /// Refuses a request based on an outdated spec. Changes to other parts of the object don't
-  /// matter. A request without a version applies to the current object.
-  ///
-  /// @param specIndex version at which the spec last changed
-  static void requireVersion(boolean given, Version seen, long specIndex, Version stored)
-      throws Rejection {
-    if (given && (seen.getIndex() < specIndex || seen.getIndex() > stored.getIndex())) {
-      throw Rejection.outOfSequence();
-    }
   }
 }

@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
@@ -38,7 +37,7 @@ final class ClusterAdmission {
 
   Admitted update(ClusterState state, UpdateClusterRequest request, Instant now) throws Rejection {
     var cluster = Lookup.cluster(state);
-    Admission.requireVersion(
+    Mutation.requireVersion(
         request.hasVersion(),
         request.getVersion(),
         cluster.getVersion().getIndex(),
@@ -124,7 +123,7 @@ final class ClusterAdmission {
 
   static void check(ClusterSpec spec) throws Rejection {
     SpecLimits.checkSize("cluster", spec);
-    ServiceSpecRules.checkLabels("cluster", spec.getLabelsMap());
+    SpecLimits.checkLabels("cluster", spec.getLabelsMap());
     RoutingRules.check(spec.getRouting());
     ApiRules.check(spec);
     var dispatcher = spec.getDispatcher();

@@ -4,7 +4,6 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.Repositories;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -80,7 +79,7 @@ final class ConfigAdmission implements KindRules<Config> {
           "%s data must be larger than 0 and less than %d bytes, not %d",
           kind, dataBytes, spec.getData().size());
     }
-    ServiceSpecRules.checkLabels(kind.toString(), spec.getLabelsMap());
+    SpecLimits.checkLabels(kind.toString(), spec.getLabelsMap());
     if (spec.hasTemplating()) {
       checkTemplate(spec);
     }
@@ -122,7 +121,7 @@ final class ConfigAdmission implements KindRules<Config> {
     var config = latest(state, update.request().getRef());
     var asked = kind.in(update.request().getObject());
     var version = config.getVersion();
-    Admission.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
+    Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
     var before = config.getSpec();
     var spec =
         asked.getSpec().getData().isEmpty()
@@ -135,7 +134,7 @@ final class ConfigAdmission implements KindRules<Config> {
     if (!spec.equals(relabelled)) {
       return rotate(state, config, spec, update);
     }
-    ServiceSpecRules.checkLabels(kind.toString(), spec.getLabelsMap());
+    SpecLimits.checkLabels(kind.toString(), spec.getLabelsMap());
     var updated = config.toBuilder().setSpec(spec).build();
     checkRoom(state, 0, updated.getSerializedSize() - config.getSerializedSize());
     return Admitted.of(config.getId(), ChangeSets.update(kind, updated));

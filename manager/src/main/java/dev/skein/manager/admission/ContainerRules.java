@@ -102,7 +102,7 @@ final class ContainerRules {
       throw invalid("ContainerSpec: %s", String.valueOf(wrong.getMessage()));
     }
     for (var mount : task.getContainerSpec().getMountsList()) {
-      ServiceSpecRules.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
+      SpecLimits.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
     }
   }
 

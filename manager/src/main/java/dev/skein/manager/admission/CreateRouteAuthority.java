@@ -1,6 +1,5 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.member.ca.RouteIssuer;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;

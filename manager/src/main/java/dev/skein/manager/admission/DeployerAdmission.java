@@ -1,7 +1,6 @@
 package dev.skein.manager.admission;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rights.DeployerRights;
@@ -59,14 +58,14 @@ final class DeployerAdmission {
     return switch (mutation) {
       case Mutation.CreateService(var request, _, _) -> {
         var spec = request.getSpec();
-        deployer.checkAsked(Admission.tidied(spec));
+        deployer.checkAsked(SpecCheck.tidied(spec));
         deployer.checkName(
             Kinds.SERVICE, spec.getLabelsOrDefault(Stacks.LABEL, ""), spec.getName());
         yield mutation;
       }
       case Mutation.UpdateService(var request, var now) -> {
         var id = Lookup.service(sight, request.getRef()).getId();
-        deployer.checkAsked(Admission.tidied(request.getSpec()));
+        deployer.checkAsked(SpecCheck.tidied(request.getSpec()));
         yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
       }
       case Mutation.RemoveService(var request) ->

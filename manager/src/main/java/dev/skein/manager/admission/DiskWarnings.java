@@ -2,6 +2,7 @@ package dev.skein.manager.admission;
 
 import dev.skein.manager.fact.KeptDisks;
 import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.migrate.MigrationRules;
@@ -147,7 +148,7 @@ public final class DiskWarnings {
   }
 
   private static String warning(ClusterState state, Task task) {
-    var name = Migrations.name(state, task.getId());
+    var name = Services.replicaName(state, task.getId());
     var node = VolumeJobs.nodeName(state, task.getNodeId());
     return setsAside(state, task)
         ? "the disk of %1$s is discarded with all that was written to it. Node %2$s keeps it for %3$d days, unless later disks of this replica displace it: \"skein volume recover %1$s VOLUME\" brings it back for --keep-disk VOLUME"

@@ -2,7 +2,6 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.ImageUsers;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.ImageName;

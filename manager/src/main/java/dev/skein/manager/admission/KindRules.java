@@ -1,7 +1,6 @@
 package dev.skein.manager.admission;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;

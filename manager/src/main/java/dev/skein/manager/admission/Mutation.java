@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
-import dev.skein.proto.v1.RearrangeRequest;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
@@ -11,8 +10,8 @@ import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
-import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 
@@ -21,7 +20,7 @@ import java.time.Instant;
 public sealed interface Mutation {
   /// A mutation that needs nothing but the state, and so brings its own rules.
   non-sealed interface WithRules extends Mutation {
-    Admission.Admitted decide(ClusterState state) throws Rejection;
+    Admitted decide(ClusterState state) throws Rejection;
 
     /// The lowest role that may ask for it.
     default UserRole role() {
@@ -64,26 +63,6 @@ public sealed interface Mutation {
   /// Removes a node.
   record RemoveNode(RemoveNodeRequest request) implements Mutation {}
 
-  /// Moves replicas to other nodes, or stops the moves under way.
-  ///
-  /// @param id id of the new rearrangement
-  record Rearrange(RearrangeRequest request, String id, Instant now) implements WithRules {
-    @Override
-    public Admission.Admitted decide(ClusterState state) throws Rejection {
-      return RearrangeAdmission.rearrange(state, request, id, now);
-    }
-  }
-
-  /// Starts or stops an upgrade.
-  ///
-  /// @param id id of a new upgrade
-  record ChangeUpgrade(UpgradeRequest request, String id) implements WithRules {
-    @Override
-    public Admission.Admitted decide(ClusterState state) throws Rejection {
-      return UpgradeAdmission.change(state, request, id);
-    }
-  }
-
   /// Creates an object of a kind without mutations of its own.
   ///
   /// @param id id of the new object
@@ -99,4 +78,15 @@ public sealed interface Mutation {
 
   /// Changes the cluster's spec, join tokens, unlock key or root.
   record UpdateCluster(UpdateClusterRequest request, Instant now) implements Mutation {}
+
+  /// Refuses a request based on an outdated spec. Changes to other parts of the object don't
+  /// matter. A request without a version applies to the current object.
+  ///
+  /// @param specIndex version at which the spec last changed
+  static void requireVersion(boolean given, Version seen, long specIndex, Version stored)
+      throws Rejection {
+    if (given && (seen.getIndex() < specIndex || seen.getIndex() > stored.getIndex())) {
+      throw Rejection.outOfSequence();
+    }
+  }
 }

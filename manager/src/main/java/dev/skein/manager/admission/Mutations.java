@@ -1,6 +1,5 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Principals;

@@ -5,7 +5,6 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
@@ -140,7 +139,7 @@ final class NetworkAdmission implements KindRules<Network> {
           "the network's spec of %d bytes exceeds the limit of %d",
           spec.getSerializedSize(), SPEC_BYTES);
     }
-    ServiceSpecRules.checkLabels("network", spec.getLabelsMap());
+    SpecLimits.checkLabels("network", spec.getLabelsMap());
     if (!Set.of("", Networks.OVERLAY).contains(spec.getDriver())) {
       throw invalid(
           "network driver '%s' is not supported: use --driver overlay, with --attachable for"

@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
@@ -44,7 +43,7 @@ final class NodeAdmission {
 
   Admitted update(ClusterState state, UpdateNodeRequest request, Instant now) throws Rejection {
     var node = Lookup.node(state, request.getRef());
-    Admission.requireVersion(
+    Mutation.requireVersion(
         request.hasVersion(), request.getVersion(), node.getSpecIndex(), node.getVersion());
     var spec =
         request.getKeepBeyondDocker()
@@ -142,7 +141,7 @@ final class NodeAdmission {
 
   static void check(NodeSpec spec) throws Rejection {
     SpecLimits.checkSize("node", spec);
-    ServiceSpecRules.checkLabels("node", spec.getLabelsMap());
+    SpecLimits.checkLabels("node", spec.getLabelsMap());
     if (spec.getName().length() > SpecLimits.NAME_CHARACTERS) {
       throw invalid(
           "node name '%s' has more than %d characters", spec.getName(), SpecLimits.NAME_CHARACTERS);

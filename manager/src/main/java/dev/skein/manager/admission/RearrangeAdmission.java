@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.plan.rearrange.Movable;
 import dev.skein.manager.plan.rearrange.Rearrangements;
 import dev.skein.manager.plan.rearrange.SpreadPlan;
@@ -31,6 +30,17 @@ import java.util.stream.Collectors;
 /// Validates rebalance and consolidate requests.
 public final class RearrangeAdmission {
   private RearrangeAdmission() {}
+
+  /// Moves replicas to other nodes, or stops the moves under way.
+  ///
+  /// @param id id of the new rearrangement
+  public record Rearrange(RearrangeRequest request, String id, Instant now)
+      implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      return rearrange(state, request, id, now);
+    }
+  }
 
   /// Carries out a plan by usage: as many of its nodes as one rearrangement has room for.
   ///

@@ -2,7 +2,6 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.query.Lookup;
@@ -50,7 +49,7 @@ final class RepositoryAdmission implements KindRules<Repository> {
     var stored = Lookup.object(state, kind(), update.request().getRef());
     var asked = kind().in(update.request().getObject());
     var version = stored.getVersion();
-    Admission.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
+    Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
     if (!asked.getSpec().getName().equals(stored.getSpec().getName())) {
       throw invalid("repository %s can't be renamed: add another one", stored.getSpec().getName());
     }
@@ -96,7 +95,7 @@ final class RepositoryAdmission implements KindRules<Repository> {
 
   private static void check(ClusterState state, Repository repository) throws Rejection {
     var spec = repository.getSpec();
-    ServiceSpecRules.checkLabels("repository", spec.getLabelsMap());
+    SpecLimits.checkLabels("repository", spec.getLabelsMap());
     if (spec.getTrust().length() > TRUST_CHARACTERS) {
       throw invalid("the host keys or the CA exceed the limit of %d characters", TRUST_CHARACTERS);
     }

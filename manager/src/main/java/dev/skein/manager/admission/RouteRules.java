@@ -113,7 +113,7 @@ final class RouteRules {
         .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
   }
 
-  static List<String> warnings(ClusterState state, ServiceSpec spec) throws Rejection {
+  static List<String> warnings(ClusterState state, ServiceSpec spec, boolean isOnHostNetwork) {
     var warnings = new ArrayList<String>();
     spec.getLabelsMap().keySet().stream()
         .filter(key -> LetterCase.lower(key).startsWith("skein.rout") && !LabelRoutes.isKey(key))
@@ -132,7 +132,7 @@ final class RouteRules {
     if (spec.getRoutesCount() == 0) {
       return warnings;
     }
-    if (ServiceNetworks.isOnHost(spec.getTaskTemplate())
+    if (isOnHostNetwork
         && spec.getRoutesList().stream()
             .anyMatch(each -> each.getAllowCount() > 0 || !each.getBasicAuthSecret().isEmpty())) {
       warnings.add(

@@ -5,7 +5,6 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.Canary;
 import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Jobs;
@@ -98,7 +97,7 @@ final class ServiceAdmission {
   static Admitted update(ClusterState state, UpdateServiceRequest request, Instant now)
       throws Rejection {
     var service = Lookup.service(state, request.getRef());
-    Admission.requireVersion(
+    Mutation.requireVersion(
         request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
     if (request.getRollback() && !service.hasPreviousSpec()) {
       throw precondition(
@@ -188,7 +187,8 @@ final class ServiceAdmission {
     var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
     warnings.addAll(ContainerRules.warnings(task));
     warnings.addAll(LikelyMistakes.in(spec));
-    warnings.addAll(RouteRules.warnings(state, spec));
+    warnings.addAll(
+        RouteRules.warnings(state, spec, ServiceNetworks.isOnHost(spec.getTaskTemplate())));
     warnings.addAll(VolumeBackupRules.check(state, spec));
     warnings.addAll(PortOptionRules.warnings(state, spec.getEndpointSpec().getPortsList()));
     return warnings;

@@ -26,7 +26,6 @@ import dev.skein.template.TemplateException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Pattern;
 
 /// Validates service specs without looking at the cluster. Messages follow SwarmKit's where they
@@ -45,7 +44,7 @@ final class ServiceSpecRules {
           spec.getSerializedSize(), SpecLimits.SPEC_BYTES);
     }
     checkName(spec.getName());
-    checkLabels("service", spec.getLabelsMap());
+    SpecLimits.checkLabels("service", spec.getLabelsMap());
     checkMode(spec);
     TaskSpecRules.check(spec.getTaskTemplate());
     checkTemplates(spec);
@@ -94,23 +93,6 @@ final class ServiceSpecRules {
           "name must be valid as a DNS name component: '%s' may have letters, digits, - and _ only,"
               + " and must begin and end with a letter or digit",
           name);
-    }
-  }
-
-  static void checkLabels(String whose, Map<String, String> labels) throws Rejection {
-    SpecLimits.checkCount(labels.size(), whose + " labels", SpecLimits.LABELS);
-    for (var label : labels.entrySet()) {
-      var key = label.getKey();
-      if (key.isBlank() || key.length() > SpecLimits.LABEL_KEY_CHARACTERS || key.contains("=")) {
-        throw invalid(
-            "%s label key '%s' must have 1 to %d characters and no '='",
-            whose, key, SpecLimits.LABEL_KEY_CHARACTERS);
-      }
-      if (label.getValue().length() > SpecLimits.LABEL_VALUE_CHARACTERS) {
-        throw invalid(
-            "the value of %s label '%s' has %d characters, more than %d",
-            whose, key, label.getValue().length(), SpecLimits.LABEL_VALUE_CHARACTERS);
-      }
     }
   }
 

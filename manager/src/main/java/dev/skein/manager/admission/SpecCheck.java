@@ -2,6 +2,7 @@ package dev.skein.manager.admission;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Features;
+import dev.skein.model.ServiceCounts;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VmSpec;
@@ -26,7 +27,7 @@ public final class SpecCheck {
         () ->
             ServiceSpecRules.check(
                 RouteLabels.expected(
-                    Features.PROGRAM, ServiceSpec.getDefaultInstance(), Admission.tidied(spec))));
+                    Features.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
   }
 
   /// The same for some settings of a virtual machine.
@@ -50,5 +51,10 @@ public final class SpecCheck {
     } catch (Rejection refused) {
       return Optional.of(refused.getMessage());
     }
+  }
+
+  /// Returns a service's spec as it is stored, except that its networks have no ids yet.
+  public static ServiceSpec tidied(ServiceSpec spec) {
+    return ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec));
   }
 }

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.state.Limits;
 import java.time.Duration;
+import java.util.Map;
 
 /// Limits on specs.
 public final class SpecLimits {
@@ -80,6 +81,23 @@ public final class SpecLimits {
     if (value < least || value > REPLICAS) {
       throw Rejection.invalid(
           "%s %s must be between %d and %d", name, Long.toUnsignedString(value), least, REPLICAS);
+    }
+  }
+
+  static void checkLabels(String whose, Map<String, String> labels) throws Rejection {
+    checkCount(labels.size(), whose + " labels", LABELS);
+    for (var label : labels.entrySet()) {
+      var key = label.getKey();
+      if (key.isBlank() || key.length() > LABEL_KEY_CHARACTERS || key.contains("=")) {
+        throw Rejection.invalid(
+            "%s label key '%s' must have 1 to %d characters and no '='",
+            whose, key, LABEL_KEY_CHARACTERS);
+      }
+      if (label.getValue().length() > LABEL_VALUE_CHARACTERS) {
+        throw Rejection.invalid(
+            "the value of %s label '%s' has %d characters, more than %d",
+            whose, key, label.getValue().length(), LABEL_VALUE_CHARACTERS);
+      }
     }
   }
 }

@@ -79,7 +79,7 @@ final class TaskSpecRules {
   }
 
   private static void checkContainer(ContainerSpec spec, RuntimeKind runtime) throws Rejection {
-    ServiceSpecRules.checkLabels("container", spec.getLabelsMap());
+    SpecLimits.checkLabels("container", spec.getLabelsMap());
     if (spec.getCommandCount() + spec.getArgsCount() > SpecLimits.ARGUMENTS) {
       throw invalid(
           "ContainerSpec: %d arguments exceed the limit of %d",

@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Credential;

@@ -3,7 +3,6 @@ package dev.skein.manager.admission;
 import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.Upgrades;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
@@ -23,6 +22,16 @@ public final class UpgradeAdmission {
   private static final int SECONDS_MAX = 3_600;
 
   private UpgradeAdmission() {}
+
+  /// Starts or stops an upgrade.
+  ///
+  /// @param id id of a new upgrade
+  public record ChangeUpgrade(UpgradeRequest request, String id) implements Mutation.WithRules {
+    @Override
+    public Admitted decide(ClusterState state) throws Rejection {
+      return change(state, request, id);
+    }
+  }
 
   static Admitted change(ClusterState state, UpgradeRequest request, String id) throws Rejection {
     var cluster = Lookup.cluster(state);

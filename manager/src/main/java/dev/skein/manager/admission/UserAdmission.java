@@ -2,7 +2,6 @@ package dev.skein.manager.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.LetterCase;
@@ -62,7 +61,7 @@ final class UserAdmission implements KindRules<User> {
     var user = Lookup.object(state, kind(), update.request().getRef());
     var asked = kind().in(update.request().getObject());
     var version = user.getVersion();
-    Admission.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
+    Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
     var name = user.getSpec().getName();
     if (!List.of("", name).contains(asked.getSpec().getName())) {
       throw invalid("user %s can't be renamed: create another one", name);
@@ -114,7 +113,7 @@ final class UserAdmission implements KindRules<User> {
     for (var share : shares) {
       check(share);
     }
-    ServiceSpecRules.checkLabels("user", spec.getLabelsMap());
+    SpecLimits.checkLabels("user", spec.getLabelsMap());
     return spec.toBuilder().clearStacks().addAllStacks(stacks).clearShares().addAllShares(shares);
   }
 

@@ -171,7 +171,7 @@ final class VmRules {
     try {
       for (var mount : TaskTemplates.sampleMounts(spec)) {
         Mounts.checkVolume(mount);
-        ServiceSpecRules.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
+        SpecLimits.checkLabels("volume", mount.getVolumeOptions().getLabelsMap());
       }
     } catch (IllegalArgumentException wrong) {
       throw invalid("ContainerSpec: %s", String.valueOf(wrong.getMessage()));

@@ -1,6 +1,5 @@
 package dev.skein.manager.admission;
 
-import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.VolumeHomes;

@@ -470,7 +470,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           var id = ids.next();
           var now = clock.instant();
           if (!request.getDryRun()) {
-            var done = mutations.commit(new Mutation.Rearrange(request, id, now));
+            var done = mutations.commit(new RearrangeAdmission.Rearrange(request, id, now));
             return RearrangeAdmission.answer(store.state(), id).toBuilder()
                 .setIndex(done.index())
                 .build();

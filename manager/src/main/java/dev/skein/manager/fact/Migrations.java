@@ -86,13 +86,4 @@ public final class Migrations {
     }
     return TaskStates.wantsToRun(task) ? null : "the task is being stopped";
   }
-
-  /// The replica of a task, as `erp.1`; the id if the task is forgotten.
-  public static String name(ClusterState state, String taskId) {
-    var task = state.task(taskId);
-    var service = task == null ? null : state.service(task.getServiceId());
-    return task == null || service == null
-        ? taskId
-        : service.getSpec().getName() + (task.getSlot() == 0 ? "" : "." + task.getSlot());
-  }
 }

@@ -4,8 +4,9 @@ import dev.skein.model.Defaults;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
 
-/// Says which services are to have no new tasks.
+/// Says which services get no new tasks, and names their replicas. Pure.
 public final class Services {
   private Services() {}
 
@@ -31,5 +32,14 @@ public final class Services {
     var policy = service.getSpec().getTaskTemplate().getRestartPolicy();
     return Jobs.isComplete(task)
         && Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_ANY;
+  }
+
+  /// Returns the name of a task's replica, such as `erp.1`, or the id if the task is forgotten.
+  public static String replicaName(ClusterState state, String taskId) {
+    var task = state.task(taskId);
+    var service = task == null ? null : state.service(task.getServiceId());
+    return task == null || service == null
+        ? taskId
+        : service.getSpec().getName() + (task.getSlot() == 0 ? "" : "." + task.getSlot());
   }
 }

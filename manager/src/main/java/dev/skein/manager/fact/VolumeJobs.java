@@ -120,7 +120,9 @@ public final class VolumeJobs {
         .filter(job -> nodeId.equals(job.getSourceNodeId()) || nodeId.equals(job.getTargetNodeId()))
         .filter(
             job ->
-                (isFinished(job) || job.getUploading()) && stopsTasks(job) && !Migrations.is(job))
+                (isFinished(job) || job.getUploading())
+                    && stopsTasks(job)
+                    && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
         .filter(job -> Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
         .filter(job -> Times.compare(task.getCreatedAt(), job.getUpdatedAt()) <= 0)
         .anyMatch(job -> concerns(state, job, task));
@@ -173,7 +175,7 @@ public final class VolumeJobs {
         .formatted(
             switch (job.getType()) {
               case VOLUME_JOB_TYPE_MIGRATION ->
-                  "migration of " + Migrations.name(state, job.getTaskId());
+                  "migration of " + Services.replicaName(state, job.getTaskId());
               case VOLUME_JOB_TYPE_BACKUP -> "backup of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE -> "restore of volume " + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->

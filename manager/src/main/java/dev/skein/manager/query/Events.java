@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.model.Defaults;
@@ -118,7 +119,7 @@ final class Events {
             .putAttributes("job", word(job.getType(), "VOLUME_JOB_TYPE_"))
             .putAttributes("state", word(job.getPhase(), "VOLUME_JOB_PHASE_"));
     if (Migrations.is(job)) {
-      event.putAttributes("name", Migrations.name(commit.after(), job.getTaskId()));
+      event.putAttributes("name", Services.replicaName(commit.after(), job.getTaskId()));
       event.putAttributes("task.id", job.getTaskId());
     }
     return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED

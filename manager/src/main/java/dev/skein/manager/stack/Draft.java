@@ -243,7 +243,7 @@ final class Draft {
   }
 
   private StackService defined(StackService given) {
-    var labelled = Admission.tidied(given.getSpec()).toBuilder().putLabels(Stacks.LABEL, name);
+    var labelled = SpecCheck.tidied(given.getSpec()).toBuilder().putLabels(Stacks.LABEL, name);
     labelled.getTaskTemplateBuilder().clearForceUpdate();
     var own = definition.build();
     var spec =

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Message;
 import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Change;
@@ -52,7 +53,7 @@ final class Scratch {
   }
 
   /// Validates a mutation as if a user had asked for it, without applying it.
-  Admission.Admitted check(Mutation mutation) throws Rejection {
+  Admitted check(Mutation mutation) throws Rejection {
     return ADMISSION.admit(state, mutation);
   }
 

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.DiskWarnings;
+import dev.skein.manager.admission.SpecCheck;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.plan.schedule.Sharers;
 import dev.skein.manager.rights.DeployerRights;
@@ -147,7 +148,7 @@ public final class StackAdmission {
       var spec = service.getSpec();
       if (request.getOnlyCount() == 0 || request.getOnlyList().contains(spec.getName())) {
         deployer.checkName(Kinds.SERVICE, name, spec.getName());
-        deployer.checkAsked(Admission.tidied(spec));
+        deployer.checkAsked(SpecCheck.tidied(spec));
       }
     }
     for (var network : content.getNetworksList()) {

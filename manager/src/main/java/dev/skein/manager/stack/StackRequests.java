@@ -1,6 +1,6 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.rpc.Answer;
@@ -66,7 +66,7 @@ public record StackRequests(
       }
       Step change =
           state ->
-              new Admission.Admitted(
+              new Admitted(
                   request.getStack(),
                   new StopStart(Sight.of(principal, state), request, now).changes(),
                   List.of());
@@ -88,7 +88,7 @@ public record StackRequests(
     var principal = deployer();
     Step change =
         state ->
-            new Admission.Admitted(
+            new Admitted(
                 request.getId(),
                 StackRuns.renewal(Sight.of(principal, state), request, clock.instant()),
                 List.of());
@@ -164,8 +164,8 @@ public record StackRequests(
     }
 
     @Override
-    public Admission.Admitted decide(ClusterState state) throws Rejection {
-      return new Admission.Admitted(name, on(state).nextSet(), List.of());
+    public Admitted decide(ClusterState state) throws Rejection {
+      return new Admitted(name, on(state).nextSet(), List.of());
     }
 
     @Override

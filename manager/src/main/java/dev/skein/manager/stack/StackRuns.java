@@ -1,6 +1,6 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Lineage;
@@ -66,7 +66,7 @@ final class StackRuns {
 
   /// New versions of secrets and configs get no name, so they reach no other service and go with
   /// the run.
-  static Admission.Admitted create(
+  static Admitted create(
       ClusterState state, Principal principal, CreateRunRequest request, IdSource ids, Instant now)
       throws Rejection {
     var name = request.getService();
@@ -108,7 +108,7 @@ final class StackRuns {
         new TaskFactory(ids)
             .create(run.build(), Slot.numbered(id, 1), 1, TaskState.TASK_STATE_READY, now);
     scratch.apply(List.of(ChangeSets.create(run.build()), ChangeSets.create(task.build())));
-    return new Admission.Admitted(id, scratch.changes(), admitted.warnings());
+    return new Admitted(id, scratch.changes(), admitted.warnings());
   }
 
   /// The service as a deployment would define it, with the networks and files that it needs.

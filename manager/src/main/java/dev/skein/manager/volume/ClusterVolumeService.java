@@ -1,12 +1,13 @@
 package dev.skein.manager.volume;
 
 import com.google.protobuf.Empty;
-import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.DiskWarnings;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.fact.ClaimHolders;
 import dev.skein.manager.fact.Migrations;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.volume.VolumeJobRules;
@@ -162,7 +163,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         && state.tasksOfService(named.getId()).stream().filter(TaskStates::isLive).count() > 1) {
       throw Rejection.invalid(
           "service %s has several tasks: name one, as in %s",
-          request.getTask(), Migrations.name(state, task.getId()));
+          request.getTask(), Services.replicaName(state, task.getId()));
     }
     var to = request.getTo().isEmpty() ? "" : Lookup.node(state, request.getTo()).getId();
     var asked = request.toBuilder().setTask(task.getId()).setTo(to);
@@ -186,7 +187,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
       answer
           .getReplacementBuilder()
           .setTaskId(decided.id())
-          .setTask(Migrations.name(state, task.getId()))
+          .setTask(Services.replicaName(state, task.getId()))
           .setSource(VolumeJobs.nodeName(state, task.getNodeId()))
           .setTarget(VolumeJobs.nodeName(state, created.getTask().getNodeId()));
       return answer.build();
@@ -210,9 +211,9 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   /// The job keeps the volumes that were measured: it is refused if its replicas have got more.
   private record Move(VolumeJob checked, String volume, Instant now) implements Mutation.WithRules {
     @Override
-    public Admission.Admitted decide(ClusterState state) throws Rejection {
+    public Admitted decide(ClusterState state) throws Rejection {
       var job = MoveRules.job(state, checked.toBuilder().clearClaims().build(), volume, now);
-      return new Admission.Admitted(
+      return new Admitted(
           job.getId(), List.of(ChangeSets.create(Kinds.VOLUME_JOB, job)), List.of());
     }
   }
@@ -268,9 +269,9 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   private record Cancel(String ref, Instant now) implements Mutation.WithRules {
     @Override
-    public Admission.Admitted decide(ClusterState state) throws Rejection {
+    public Admitted decide(ClusterState state) throws Rejection {
       var job = VolumeJobRules.cancelled(Lookup.object(state, Kinds.VOLUME_JOB, ref), now);
-      return new Admission.Admitted(
+      return new Admitted(
           job.getId(), List.of(ChangeSets.update(Kinds.VOLUME_JOB, job)), List.of());
     }
   }

@@ -1,9 +1,10 @@
 package dev.skein.manager.volume;
 
-import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.rearrange.Movable;
@@ -35,7 +36,7 @@ record TaskMigration(
     MigrateTaskRequest request, String id, long bytes, TaskFactory tasks, Instant now)
     implements Mutation.WithRules {
   @Override
-  public Admission.Admitted decide(ClusterState state) throws Rejection {
+  public Admitted decide(ClusterState state) throws Rejection {
     var task = Lookup.object(state, Kinds.TASK, request.getTask());
     var settings = MoveVolumeRequest.newBuilder().setBytesPerSecond(request.getBytesPerSecond());
     var draft = MoveRules.draft(settings.build()).setId(id).setBytes(bytes);
@@ -60,13 +61,13 @@ record TaskMigration(
     return admitted(cold(state, task, draft, target), List.of(warning));
   }
 
-  private Admission.Admitted admitted(Change change, List<String> warnings) {
-    return new Admission.Admitted(id, List.of(change), warnings);
+  private Admitted admitted(Change change, List<String> warnings) {
+    return new Admitted(id, List.of(change), warnings);
   }
 
   private Change cold(ClusterState state, Task task, VolumeJob.Builder draft, @Nullable Node named)
       throws Rejection {
-    var name = Migrations.name(state, task.getId());
+    var name = Services.replicaName(state, task.getId());
     var group = Migrations.group(state, task);
 
     var targets = new VolumeTargets(state);

@@ -41,11 +41,11 @@ class DiskWarningsTest {
     return spec;
   }
 
-  private Admission.Admitted admit(Mutation mutation) throws Rejection {
+  private Admitted admit(Mutation mutation) throws Rejection {
     return new Admission(List::of, new SecureRandom()).admit(world.state(), mutation);
   }
 
-  private Admission.Admitted update(ServiceSpec.Builder spec) throws Rejection {
+  private Admitted update(ServiceSpec.Builder spec) throws Rejection {
     var request = UpdateServiceRequest.newBuilder().setRef("erp").setSpec(spec);
     return admit(new Mutation.UpdateService(request.build(), world.now()));
   }

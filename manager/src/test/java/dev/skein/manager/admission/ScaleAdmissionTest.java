@@ -184,7 +184,7 @@ class ScaleAdmissionTest {
   }
 
   private Mutation rearrange(RearrangeRequest.Builder request) {
-    return new Mutation.Rearrange(request.build(), "r", world.now());
+    return new RearrangeAdmission.Rearrange(request.build(), "r", world.now());
   }
 
   @Test

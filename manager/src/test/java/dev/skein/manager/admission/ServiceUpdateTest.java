@@ -29,19 +29,19 @@ class ServiceUpdateTest {
   private final InMemoryStore store = new InMemoryStore();
   private final Admission admission = new Admission(List::of, new SecureRandom());
 
-  private Admission.Admitted admit(Mutation mutation) throws Rejection {
+  private Admitted admit(Mutation mutation) throws Rejection {
     var admitted = admission.admit(store.state(), mutation);
     store.commit(ChangeSets.of(NOW, admitted.changes()));
     return admitted;
   }
 
-  private Admission.Admitted create(ServiceSpec spec) throws Rejection {
+  private Admitted create(ServiceSpec spec) throws Rejection {
     return admit(
         new Mutation.CreateService(
             CreateServiceRequest.newBuilder().setSpec(spec).build(), spec.getName(), NOW));
   }
 
-  private Admission.Admitted update(ServiceSpec spec) throws Rejection {
+  private Admitted update(ServiceSpec spec) throws Rejection {
     return admit(
         new Mutation.UpdateService(
             UpdateServiceRequest.newBuilder().setRef(spec.getName()).setSpec(spec).build(), NOW));

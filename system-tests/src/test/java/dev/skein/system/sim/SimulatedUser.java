@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.RoutePorts;
 import dev.skein.manager.fact.TaskContent;
@@ -311,7 +311,7 @@ final class SimulatedUser {
               .setServiceRef(service.getId());
       default -> request.setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE);
     }
-    cluster.propose(new Mutation.Rearrange(request.build(), ids.next(), cluster.now()));
+    cluster.propose(new RearrangeAdmission.Rearrange(request.build(), ids.next(), cluster.now()));
   }
 
   /// Turns automatic rebalancing on or off, or changes whether a node is ephemeral.

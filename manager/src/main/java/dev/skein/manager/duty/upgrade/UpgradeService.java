@@ -4,7 +4,6 @@ import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_DONE;
 
 import com.google.protobuf.Empty;
-import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.UpgradeAdmission;
 import dev.skein.manager.control.ControlService;
@@ -139,7 +138,8 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
           try {
             done =
                 mutations.commit(
-                    new Mutation.ChangeUpgrade(request, new IdSource(config.random()).next()));
+                    new UpgradeAdmission.ChangeUpgrade(
+                        request, new IdSource(config.random()).next()));
           } finally {
             drive();
           }

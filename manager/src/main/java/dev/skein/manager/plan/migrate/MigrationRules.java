@@ -3,6 +3,7 @@ package dev.skein.manager.plan.migrate;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
@@ -78,7 +79,7 @@ public final class MigrationRules {
   /// Tells a user of a task that moves cold.
   public static String warning(ClusterState state, Task task, String whyNot) {
     return "%s can't migrate, and has to stop: %s"
-        .formatted(Migrations.name(state, task.getId()), whyNot);
+        .formatted(Services.replicaName(state, task.getId()), whyNot);
   }
 
   /// What ties the task to its node; null for nothing.
@@ -158,7 +159,7 @@ public final class MigrationRules {
           && revisions(state, task).of(task).getTask().getContainerSpec().getMountsList().stream()
               .anyMatch(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))) {
         return "%s, which the kept disk of %s pins: first give the service a --cpu-model and a --machine-type that both nodes have"
-            .formatted(lack, Migrations.name(state, task.getId()));
+            .formatted(lack, Services.replicaName(state, task.getId()));
       }
     }
     return null;

@@ -3,6 +3,7 @@ package dev.skein.manager.plan.volume;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
+import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.migrate.MigrationRules;
@@ -126,7 +127,7 @@ public final class VolumeJobRules {
     refusal = refusal == null ? busy(task, draft.getTargetNodeId()) : refusal;
     if (refusal != null) {
       throw Rejection.precondition(
-          "%s can't migrate: %s", Migrations.name(state, task.getId()), refusal);
+          "%s can't migrate: %s", Services.replicaName(state, task.getId()), refusal);
     }
     var job = begin(draft.setType(Migrations.TYPE).setTaskId(task.getId()), group);
     migrations.add(job);
@@ -261,7 +262,7 @@ public final class VolumeJobRules {
             .formatted(
                 VolumeJobs.nodeName(state, job.getTargetNodeId()),
                 Migrations.is(job)
-                    ? Migrations.name(state, job.getTaskId())
+                    ? Services.replicaName(state, job.getTaskId())
                     : "volume " + String.join(", ", job.getVolumesList()),
                 refusal);
   }

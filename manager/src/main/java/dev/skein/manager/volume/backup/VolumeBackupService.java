@@ -1,6 +1,6 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.admission.Admission.Admitted;
+import dev.skein.manager.admission.Admitted;
 import dev.skein.manager.admission.Mutation;
 import dev.skein.manager.admission.Mutations;
 import dev.skein.manager.admission.VolumeBackupRules;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.World;
@@ -71,7 +72,7 @@ class EmptyingTest {
 
   private void rearrange(RearrangementPurpose purpose, boolean moveVolumes) throws Rejection {
     var request = RearrangeRequest.newBuilder().setPurpose(purpose).setMoveVolumes(moveVolumes);
-    apply(new Mutation.Rearrange(request.build(), "r", world.now()));
+    apply(new RearrangeAdmission.Rearrange(request.build(), "r", world.now()));
   }
 
   private Rearrangement rearrangement() {

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Mutation;
+import dev.skein.manager.admission.RearrangeAdmission;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.ServiceImages;
 import dev.skein.manager.fact.VolumeJobs;
@@ -361,7 +362,8 @@ class MigrationTest {
     var request =
         RearrangeRequest.newBuilder()
             .setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE);
-    assertThat(apply(new Mutation.Rearrange(request.build(), "r", world.now()))).isEmpty();
+    assertThat(apply(new RearrangeAdmission.Rearrange(request.build(), "r", world.now())))
+        .isEmpty();
     assertThat(rearrangement().getMovesList()).singleElement().matches(Move::getLive);
     assertThat(lab.job().getTargetNodeId()).isEqualTo("a");
 

@@ -171,7 +171,7 @@ final class ImageStore {
 
   /// What is done with an image's source while that is open.
   @FunctionalInterface
-  interface Reading<T> {
+  public interface Reading<T> {
     T read(ImageSource source) throws IOException;
   }
 

@@ -23,6 +23,7 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.session.exec.ExecBroker;
+import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.manager.usage.UsageService;
@@ -132,7 +133,7 @@ final class TwoStacks implements AutoCloseable {
     var stats = new ClusterStats(clock);
     var logs = new LogBroker(ids, clock);
     logs.begin(store, logThread, (_, _) -> false);
-    ExecBroker.Sessions none = (_, _) -> CompletableFuture.completedFuture(false);
+    NodeSender none = (_, _) -> CompletableFuture.completedFuture(false);
     var execs =
         new ExecBroker(
             store::state,

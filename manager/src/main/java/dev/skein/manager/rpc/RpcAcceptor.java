@@ -2,6 +2,7 @@ package dev.skein.manager.rpc;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import dev.skein.state.ratis.ConnectionGuard;
 import dev.skein.state.ratis.ConnectionLimiter;
 import io.grpc.netty.NettyServerBuilder;
 import io.netty.channel.Channel;
@@ -14,16 +15,8 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
-import java.net.InetSocketAddress;
-import java.security.cert.X509Certificate;
-import java.time.Duration;
-import java.util.concurrent.Future;
-import javax.net.ssl.SSLPeerUnverifiedException;
-import org.jspecify.annotations.Nullable;
 
-/// Limits incoming connections from other nodes. A [ConnectionLimiter] admits each connection
-/// before anything is spent on it, and a connection that doesn't finish its TLS handshake in time
-/// is closed. Raft's port has the same for its own copy of Netty.
+/// Puts a [ConnectionGuard] on each connection to the RPC port, which uses the plain Netty.
 ///
 /// A separate thread accepts connections, so that refused ones don't slow down the others.
 public final class RpcAcceptor implements AutoCloseable {
@@ -69,77 +62,49 @@ public final class RpcAcceptor implements AutoCloseable {
     @Override
     public void channelRead(ChannelHandlerContext context, Object accepted) {
       var connection = (Channel) accepted;
-      // The address is null if the connection has already closed.
-      var place =
-          connection.remoteAddress() instanceof InetSocketAddress from
-              ? limiter.enter(from.getAddress())
-              : null;
-      if (place == null) {
+      var guard =
+          ConnectionGuard.admit(
+              limiter,
+              connection.remoteAddress(),
+              () -> {
+                var _ = connection.close();
+              });
+      if (guard == null) {
         connection.unsafe().closeForcibly();
         return;
       }
-      connection.closeFuture().addListener(ended -> limiter.leave(place));
-      connection.pipeline().addLast(new Handshake(place));
+      connection.closeFuture().addListener(_ -> guard.closed());
+      connection.pipeline().addLast(new HandshakeHandler(guard));
       context.fireChannelRead(accepted);
     }
   }
 
-  /// Enforces the handshake timeout of a connection, then tells the limiter its peer.
-  private final class Handshake extends ChannelInboundHandlerAdapter {
-    private final ConnectionLimiter.Place place;
-    private @Nullable Future<?> late;
+  private static final class HandshakeHandler extends ChannelInboundHandlerAdapter {
+    private final ConnectionGuard guard;
 
-    private Handshake(ConnectionLimiter.Place place) {
-      this.place = place;
+    private HandshakeHandler(ConnectionGuard guard) {
+      this.guard = guard;
     }
 
     @Override
     public void channelRegistered(ChannelHandlerContext context) {
-      late = closeAfter(ConnectionLimiter.HANDSHAKE, context.channel());
+      guard.registered(context.executor());
       context.fireChannelRegistered();
     }
 
     /// By the time the first bytes arrive, the server has added its own handlers.
     @Override
     public void channelRead(ChannelHandlerContext context, Object bytes) {
-      var connection = context.channel();
-      var tls = connection.pipeline().get(SslHandler.class);
+      var tls = context.pipeline().get(SslHandler.class);
       tls.handshakeFuture()
           .addListener(
               handshake -> {
                 if (handshake.isSuccess()) {
-                  finished(connection, tls);
+                  guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
                 }
               });
-      connection.pipeline().remove(this);
+      context.pipeline().remove(this);
       context.fireChannelRead(bytes);
-    }
-
-    private void finished(Channel connection, SslHandler tls) {
-      if (late != null) {
-        late.cancel(false);
-      }
-      try {
-        var shown = (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
-        if (!limiter.welcome(place, shown.getSubjectX500Principal().getName())) {
-          disconnect(connection);
-        }
-      } catch (SSLPeerUnverifiedException stranger) {
-        var _ = closeAfter(ConnectionLimiter.VISIT, connection);
-      }
-    }
-
-    private static void disconnect(Channel connection) {
-      var _ = connection.close();
-    }
-
-    private static Future<?> closeAfter(Duration time, Channel connection) {
-      var timer =
-          connection
-              .eventLoop()
-              .schedule(() -> disconnect(connection), time.toMillis(), MILLISECONDS);
-      connection.closeFuture().addListener(ended -> timer.cancel(false));
-      return timer;
     }
   }
 }

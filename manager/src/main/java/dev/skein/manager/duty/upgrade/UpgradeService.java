@@ -14,7 +14,7 @@ import dev.skein.manager.fact.Upgrades;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
-import dev.skein.manager.session.exec.ExecBroker;
+import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;
@@ -63,7 +63,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   private final Mutations mutations;
   private final Supplier<List<PeerStatus>> peers;
   private final ControlService.Succession succession;
-  private final ExecBroker.Sessions sessions;
+  private final NodeSender sessions;
   private final PackageFile upload;
   private final Map<String, UpgradeReport> reports = new ConcurrentHashMap<>();
   private boolean leading;
@@ -75,7 +75,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
       Mutations mutations,
       Supplier<List<PeerStatus>> peers,
       ControlService.Succession succession,
-      ExecBroker.Sessions sessions) {
+      NodeSender sessions) {
     this.config = config;
     this.store = store;
     this.mutations = mutations;

@@ -10,6 +10,7 @@ import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
+import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.Principals;
@@ -52,13 +53,6 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
   private static final Logger LOG = LoggerFactory.getLogger(ExecBroker.class);
   private static final int INVITATION_SECONDS = 20;
 
-  /// Sends to nodes.
-  @FunctionalInterface
-  public interface Sessions {
-    /// Completes with false if the node has no session.
-    CompletableFuture<Boolean> send(String nodeId, DispatcherMessage message);
-  }
-
   /// Checks the rights to a copy's volume, and fills in the id of its node. Blocks.
   @FunctionalInterface
   public interface Volumes {
@@ -68,12 +62,12 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderDut
 
   private final Supplier<ClusterState> state;
   private final Volumes volumes;
-  private final Sessions sessions;
+  private final NodeSender sessions;
   private final Map<String, RelayedRun> runs = new ConcurrentHashMap<>();
   private boolean leading;
 
   /// Refuses all calls until [#begin].
-  public ExecBroker(Supplier<ClusterState> state, Sessions sessions, Volumes volumes) {
+  public ExecBroker(Supplier<ClusterState> state, NodeSender sessions, Volumes volumes) {
     this.volumes = volumes;
     this.state = state;
     this.sessions = sessions;

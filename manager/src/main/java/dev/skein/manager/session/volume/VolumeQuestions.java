@@ -8,8 +8,9 @@ import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.rpc.Answer;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.Caller;
-import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.feed.Intake;
+import dev.skein.manager.session.feed.NodeSender;
+import dev.skein.manager.session.feed.RequestBroker;
 import dev.skein.model.Features;
 import dev.skein.model.GoDuration;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -29,31 +30,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/// Asks nodes about their volumes. Workers don't listen, so the leader asks in the node's session,
-/// and only that node may answer, once. Thread-safe.
+/// Asks nodes about their volumes. Thread-safe.
 public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBase {
   private static final int ANSWER_BYTES_MAX = 4 << 20;
   private static final int ERROR_CHARS_MAX = 4_096;
-
-  private record Question(String nodeId, String id) {}
 
   /// What the nodes have answered, by their ids.
   ///
   /// @param problems for each other node, a sentence that names it
   public record Inventories(Map<String, VolumeInventory> byNode, Map<String, String> problems) {}
 
-  private final ExecBroker.Sessions sessions;
-  private final IdSource ids;
-  private final Map<Question, CompletableFuture<VolumeAnswer>> open = new ConcurrentHashMap<>();
+  private final RequestBroker<VolumeAnswer> requests;
 
-  public VolumeQuestions(ExecBroker.Sessions sessions, IdSource ids) {
-    this.sessions = sessions;
-    this.ids = ids;
+  public VolumeQuestions(NodeSender sessions, IdSource ids) {
+    this.requests = new RequestBroker<>(sessions, ids);
   }
 
   /// Asks one node, and waits.
@@ -69,10 +63,9 @@ public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBa
   /// @return the answers by the nodes' ids; that of a silent node has an error
   public Map<String, VolumeAnswer> askAll(
       Collection<Node> nodes, VolumeQuestion.Builder question, Duration patience) {
-    var asked =
-        nodes.stream().map(node -> Map.entry(node, send(node, question, patience))).toList();
     var answers = new TreeMap<String, VolumeAnswer>();
-    asked.forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
+    sendAll(nodes, question, patience)
+        .forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
     return answers;
   }
 
@@ -83,10 +76,8 @@ public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBa
       throws InterruptedException {
     var question = VolumeQuestion.newBuilder();
     question.getInventoryBuilder().addAllMeasure(measure);
-    var asked =
-        nodes.stream().map(node -> Map.entry(node, send(node, question, patience))).toList();
     var found = new Inventories(new TreeMap<>(), new TreeMap<>());
-    for (var each : asked) {
+    for (var each : sendAll(nodes, question, patience)) {
       var node = each.getKey();
       try {
         found.byNode.put(node.getId(), await(node, each.getValue()).getInventory());
@@ -97,19 +88,24 @@ public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBa
     return found;
   }
 
+  private List<Map.Entry<Node, CompletableFuture<VolumeAnswer>>> sendAll(
+      Collection<Node> nodes, VolumeQuestion.Builder question, Duration patience) {
+    return nodes.stream().map(node -> Map.entry(node, send(node, question, patience))).toList();
+  }
+
   private CompletableFuture<VolumeAnswer> send(
       Node node, VolumeQuestion.Builder asked, Duration patience) {
     if (Features.level(node) < Feature.FEATURE_MACHINES_VALUE) {
       return CompletableFuture.completedFuture(
           error("it runs an older version: update skein there"));
     }
-    var question = new Question(node.getId(), ids.next());
-    var answer = new CompletableFuture<VolumeAnswer>();
-    open.put(question, answer);
-    var message = DispatcherMessage.newBuilder().setVolumeQuestion(asked.setId(question.id));
+    var request =
+        requests.send(
+            node.getId(), id -> DispatcherMessage.newBuilder().setVolumeQuestion(asked.setId(id)));
+    var answer = request.reply();
     var _ =
-        sessions
-            .send(node.getId(), message.build())
+        request
+            .sent()
             .thenAccept(
                 sent -> {
                   if (!sent) {
@@ -117,9 +113,7 @@ public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBa
                   }
                 });
     var late = error("it has not answered within " + GoDuration.format(patience.toNanos()));
-    return answer
-        .completeOnTimeout(late, patience.toNanos(), TimeUnit.NANOSECONDS)
-        .whenComplete((_, _) -> open.remove(question));
+    return answer.completeOnTimeout(late, patience.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private static VolumeAnswer await(Node node, CompletableFuture<VolumeAnswer> pending)
@@ -154,8 +148,7 @@ public final class VolumeQuestions extends VolumeAnswersGrpc.VolumeAnswersImplBa
 
   /// Passes an answer on; false if nobody waits for it from this node.
   public boolean deliver(String from, VolumeAnswer answer) {
-    var waiting = open.get(new Question(from, answer.getId()));
-    return waiting != null && waiting.complete(checked(answer));
+    return requests.deliver(from, answer.getId(), checked(answer));
   }
 
   /// A part of an inventory would hide volumes, so an answer counts in whole or not at all.

@@ -17,6 +17,22 @@ public final class TaskStates {
     return !isTerminal(task.getStatus().getState()) && wantsToRun(task);
   }
 
+  /// Whether the task is live, and the scheduler has given it a node.
+  public static boolean isPlaced(Task task) {
+    return isLive(task) && !isBefore(task.getStatus().getState(), TaskState.TASK_STATE_ASSIGNED);
+  }
+
+  /// Whether the task was last observed as RUNNING.
+  public static boolean isRunning(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
+  }
+
+  /// Whether the task has ended as FAILED or REJECTED.
+  public static boolean hasFailed(Task task) {
+    var end = task.getStatus().getState();
+    return end == TaskState.TASK_STATE_FAILED || end == TaskState.TASK_STATE_REJECTED;
+  }
+
   /// Whether the task's desired state is RUNNING or earlier.
   public static boolean wantsToRun(Task task) {
     return !isAfter(task.getDesiredState(), TaskState.TASK_STATE_RUNNING);

@@ -1,8 +1,11 @@
 package dev.skein.state;
 
+import dev.skein.model.Vms;
+import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the specs that a task runs: a task names a revision, which its service keeps.
@@ -42,6 +45,24 @@ public final class Revisions {
       }
     }
     return null;
+  }
+
+  /// Returns the revision that the task runs, or null if the revision or its service is gone.
+  public static @Nullable SpecRevision of(ClusterState state, Task task) {
+    var service = state.service(task.getServiceId());
+    return service == null ? null : find(service, task.getSpecVersion());
+  }
+
+  /// Returns what the task's revision reserves; nothing if the revision is gone.
+  public static Resources reservations(ClusterState state, Task task) {
+    var revision = of(state, task);
+    return revision == null ? Resources.getDefaultInstance() : Vms.reservations(revision.getTask());
+  }
+
+  /// Returns a revision's template, or the present template if the revision is gone.
+  public static TaskSpec template(Service service, long specVersion) {
+    var earlier = service.getSpecVersion() == specVersion ? null : find(service, specVersion);
+    return earlier == null ? service.getSpec().getTaskTemplate() : earlier.getTask();
   }
 
   /// Whether the service has the revision that the task runs.

@@ -2,6 +2,7 @@ package dev.skein.state;
 
 import dev.skein.model.Features;
 import dev.skein.model.ImageName;
+import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
@@ -9,7 +10,6 @@ import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ImageHolder;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -69,10 +69,6 @@ public final class StoredImages {
     return given.isEmpty() ? node.getDescription().getHostname() : given;
   }
 
-  private static boolean isDown(Node node) {
-    return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
-  }
-
   public static String familiar(String tag) {
     return ImageName.parse(tag).familiar();
   }
@@ -87,7 +83,7 @@ public final class StoredImages {
     return image.getHoldersList().stream()
         .filter(holder -> holder.getState() == HolderState.HOLDER_STATE_COMPLETE)
         .flatMap(holder -> Stream.ofNullable(state.node(holder.getNodeId())))
-        .filter(node -> !isDown(node))
+        .filter(node -> !NodeStates.isDown(node))
         .toList();
   }
 
@@ -101,7 +97,7 @@ public final class StoredImages {
 
   /// Whether a node can be asked for a copy now.
   public static boolean canHold(Node node) {
-    return node.getStatus().getState() == NodeState.NODE_STATE_READY
+    return NodeStates.isReady(node)
         && !node.getStatus().getShuttingDown()
         && Features.level(node) >= Feature.FEATURE_MACHINES_VALUE;
   }
@@ -142,7 +138,7 @@ public final class StoredImages {
         why = name(node) + " is still fetching the second";
         break;
       }
-      why = name(node) + (isDown(node) ? " is down" : ": " + holder.getError());
+      why = name(node) + (NodeStates.isDown(node) ? " is down" : ": " + holder.getError());
     }
     return "image %s has only one copy, on %s; %s"
         .formatted(name(image), name(holders.getFirst()), why);

@@ -6,7 +6,6 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.admission.Admission.Admitted;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.query.Lookup;
@@ -14,6 +13,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Cidr;
 import dev.skein.model.Features;
 import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Subnet;
 import dev.skein.proto.v1.Feature;
@@ -190,7 +190,7 @@ final class NetworkAdmission implements KindRules<Network> {
   private static void checkEncryption(ClusterState state, NetworkSpec spec) throws Rejection {
     for (var node : state.nodes().values()) {
       var lack = Networks.lack(node.getDescription(), Networks.ENCRYPTION_CAPABILITY);
-      if (lack != null && !Lineage.isDown(node)) {
+      if (lack != null && !NodeStates.isDown(node)) {
         throw precondition(
             "network %s cannot be encrypted on node %s: %s",
             spec.getName(), NodeNames.of(node), lack);

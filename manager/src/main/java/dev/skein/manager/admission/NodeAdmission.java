@@ -5,18 +5,17 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.admission.Admission.Admitted;
 import dev.skein.manager.fact.ClaimHolders;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.volume.DrainPlanner;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.state.ChangeSets;
@@ -79,7 +78,7 @@ final class NodeAdmission {
   /// Names the machines that a drain will stop, and the volumes that it will leave behind.
   private static List<String> drainWarnings(ClusterState state, Node old, Node node, Instant now) {
     var warnings = new ArrayList<String>();
-    if (node.hasDrainStartedAt() && !Lineage.isDown(node)) {
+    if (node.hasDrainStartedAt() && !NodeStates.isDown(node)) {
       warnings.addAll(DrainPlanner.warnings(state, node, WARNINGS_MAX));
       var begins = !old.hasDrainStartedAt() || old.getSpec().getMoveVolumes();
       if (begins && !node.getSpec().getMoveVolumes()) {
@@ -128,7 +127,7 @@ final class NodeAdmission {
               + " worker before removal",
           node.getId());
     }
-    if (!request.getForce() && node.getStatus().getState() != NodeState.NODE_STATE_DOWN) {
+    if (!request.getForce() && !NodeStates.isDown(node)) {
       throw precondition(
           "node %s is not down and can't be removed: make it leave the swarm first, or use --force",
           node.getId());

@@ -5,11 +5,12 @@ import dev.skein.manager.plan.Demand;
 import dev.skein.manager.usage.Measured;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Measure;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeCapacity;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
@@ -83,7 +84,7 @@ record Report(ClusterState state, Measured measured, Duration minHistory) {
   private boolean isOnlyMeasured(Node node) {
     return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
         && state.tasksOfNode(node.getId()).stream()
-            .noneMatch(task -> task.getSlot() > 0 && Room.isPlaced(task));
+            .noneMatch(task -> task.getSlot() > 0 && TaskStates.isPlaced(task));
   }
 
   private long units(IntToDoubleFunction profile, long unit) {
@@ -101,8 +102,8 @@ record Report(ClusterState state, Measured measured, Duration minHistory) {
     var size = host.getDescription().getResources();
     return used != null
         && lack(used).isEmpty()
-        && host.getStatus().getState() == NodeState.NODE_STATE_READY
-        && host.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE
+        && NodeStates.isReady(host)
+        && NodeStates.isActive(host)
         && busiest(step -> used.cpus(step) + work.cpus(step)) * NANOS_PER_CPU
             <= (double) size.getNanoCpus()
         // A guest keeps the memory that it has once used.

@@ -1,13 +1,11 @@
 package dev.skein.manager.capacity;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Defaults;
 import dev.skein.model.TaskStates;
-import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
@@ -40,13 +38,9 @@ final class Room {
     for (var node : state.nodes().values()) {
       add(free, node.getId(), node.getDescription().getResources(), 1);
       state.tasksOfNode(node.getId()).stream()
-          .filter(Room::isPlaced)
-          .forEach(task -> add(free, node.getId(), reserved(task), -1));
+          .filter(TaskStates::isPlaced)
+          .forEach(task -> add(free, node.getId(), Revisions.reservations(state, task), -1));
     }
-  }
-
-  static boolean isPlaced(Task task) {
-    return TaskStates.isLive(task) && !Lineage.wasNeverAssigned(task);
   }
 
   /// Replaces the replicas as an update would. If one finds no node, nothing changes.
@@ -64,7 +58,7 @@ final class Room {
     var after = new HashMap<>(free);
     for (var task : replicas) {
       var home = state.node(task.getNodeId());
-      add(after, task.getNodeId(), reserved(task), overlaps ? 0 : 1);
+      add(after, task.getNodeId(), Revisions.reservations(state, task), overlaps ? 0 : 1);
       var others = stays ? Stream.<Node>empty() : state.nodes().values().stream();
       var to =
           Stream.concat(Stream.ofNullable(home), others)
@@ -77,7 +71,7 @@ final class Room {
             : "the nodes have no room for all its replicas with these reservations";
       }
       add(after, to.get().getId(), wanted, -1);
-      add(after, task.getNodeId(), reserved(task), overlaps ? 1 : 0);
+      add(after, task.getNodeId(), Revisions.reservations(state, task), overlaps ? 1 : 0);
     }
     free = after;
     return "";
@@ -90,11 +84,5 @@ final class Room {
 
   private static void add(Map<String, Free> free, String nodeId, Resources resources, int sign) {
     free.put(nodeId, free.getOrDefault(nodeId, NOTHING).plus(resources, sign));
-  }
-
-  private Resources reserved(Task task) {
-    var service = state.service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
-    return revision == null ? Resources.getDefaultInstance() : Vms.reservations(revision.getTask());
   }
 }

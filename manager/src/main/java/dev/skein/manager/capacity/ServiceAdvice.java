@@ -4,6 +4,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.usage.Measured;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
@@ -42,7 +43,8 @@ final class ServiceAdvice {
 
   /// Takes the room for a change, so that all changes of a report fit together.
   ServiceCapacity of(Service service) {
-    var replicas = state.tasksOfService(service.getId()).stream().filter(Room::isPlaced).toList();
+    var replicas =
+        state.tasksOfService(service.getId()).stream().filter(TaskStates::isPlaced).toList();
     var resources = service.getSpec().getTaskTemplate().getResources();
     var row =
         ServiceCapacity.newBuilder()

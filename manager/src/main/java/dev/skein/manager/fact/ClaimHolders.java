@@ -1,6 +1,7 @@
 package dev.skein.manager.fact;
 
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
@@ -49,7 +50,7 @@ public final class ClaimHolders {
 
   /// The node as which the machine of `former` has joined again; null if there is none.
   public static @Nullable Node heir(ClusterState state, Node former) {
-    if (Lineage.isDown(former)) {
+    if (NodeStates.isDown(former)) {
       for (var node : state.nodes().values()) {
         if (succeeds(node, former)) {
           return node;
@@ -62,7 +63,7 @@ public final class ClaimHolders {
   /// Whether `heir` is the machine of `former`, which left and joined again. A node that was a
   /// member beside `former` has only a copy of its disk, for example from a machine image.
   private static boolean succeeds(Node heir, Node former) {
-    return heir.getStatus().getState() == NodeState.NODE_STATE_READY
+    return NodeStates.isReady(heir)
         && heir.getDescription().getFormerNodeIdsList().contains(former.getId())
         && !Times.instant(former.getStatus().getSince())
             .isAfter(Times.instant(heir.getCreatedAt()).plus(OVERLAP_MAX));

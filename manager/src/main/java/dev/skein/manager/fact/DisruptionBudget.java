@@ -5,7 +5,6 @@ import dev.skein.model.Mode;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -70,7 +69,7 @@ public final class DisruptionBudget {
 
   /// Whether the task serves as a replica.
   public static boolean isAvailable(Task task, ClusterState state) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+    return TaskStates.isRunning(task)
         && TaskStates.wantsToRun(task)
         && !Lineage.isLost(task, state);
   }

@@ -4,7 +4,6 @@ import dev.skein.model.Networks;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.Revisions;
 import java.util.List;
 
@@ -23,14 +22,7 @@ public final class Endpoints {
 
   /// The ids of the overlay networks in which a task of this revision needs addresses.
   public static List<String> overlays(Service service, long specVersion) {
-    return Networks.overlays(template(service, specVersion));
-  }
-
-  /// The template of a revision, or the present one if the service no longer has that revision.
-  public static TaskSpec template(Service service, long specVersion) {
-    var earlier =
-        service.getSpecVersion() == specVersion ? null : Revisions.find(service, specVersion);
-    return earlier == null ? service.getSpec().getTaskTemplate() : earlier.getTask();
+    return Networks.overlays(Revisions.template(service, specVersion));
   }
 
   /// Whether the port is published on the task's own node only.

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.Claims;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.Revisions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -136,7 +137,7 @@ public final class FixedAddresses {
   }
 
   private static ServiceSpec revision(Service service, Task task) {
-    var template = Endpoints.template(service, task.getSpecVersion());
+    var template = Revisions.template(service, task.getSpecVersion());
     return service.getSpec().toBuilder().setTaskTemplate(template).build();
   }
 }

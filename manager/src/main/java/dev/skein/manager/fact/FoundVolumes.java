@@ -4,6 +4,7 @@ import dev.skein.manager.fact.VolumeHomes.Home;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
 import dev.skein.model.SharedVolumes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -242,7 +243,7 @@ public final class FoundVolumes {
 
   private static boolean takesTasks(Node node) {
     var availability = node.getSpec().getAvailability();
-    return !Lineage.isDown(node)
+    return !NodeStates.isDown(node)
         && availability != NodeAvailability.NODE_AVAILABILITY_DRAIN
         && availability != NodeAvailability.NODE_AVAILABILITY_PAUSE;
   }

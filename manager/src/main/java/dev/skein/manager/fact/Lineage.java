@@ -1,9 +1,8 @@
 package dev.skein.manager.fact;
 
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -120,10 +119,6 @@ public record Lineage(List<Task> tasks, long iteration) {
       return false;
     }
     var node = state.node(task.getNodeId());
-    return node == null || isDown(node);
-  }
-
-  public static boolean isDown(Node node) {
-    return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+    return node == null || NodeStates.isDown(node);
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.manager.fact;
 
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
@@ -75,8 +76,8 @@ public final class Migrations {
   public static @Nullable String loss(ClusterState state, VolumeJob job) {
     for (var nodeId : List.of(job.getSourceNodeId(), job.getTargetNodeId())) {
       var node = state.node(nodeId);
-      if (node == null || Lineage.isDown(node) || node.getStatus().getShuttingDown()) {
-        var how = node == null ? "was removed" : Lineage.isDown(node) ? "is down" : "shuts down";
+      if (node == null || NodeStates.isDown(node) || node.getStatus().getShuttingDown()) {
+        var how = node == null ? "was removed" : NodeStates.isDown(node) ? "is down" : "shuts down";
         return "node %s %s".formatted(VolumeJobs.nodeName(state, nodeId), how);
       }
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.fact;
 import dev.skein.model.Cidr;
 import dev.skein.model.Defaults;
 import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.IpamConfig;
@@ -120,7 +121,7 @@ public final class NetworkCatalog {
     }
     for (var holder : holders(state, network.getId())) {
       var node = state.node(holder);
-      if (node != null && !Lineage.isDown(node)) {
+      if (node != null && !NodeStates.isDown(node)) {
         return "a container on node " + NodeNames.of(node);
       }
       var task = state.task(holder);

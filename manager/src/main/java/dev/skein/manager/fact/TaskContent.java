@@ -65,7 +65,8 @@ public final class TaskContent {
         || !isSame(revision(before), revision(after));
   }
 
-  private static SpecRevision revision(ServiceSpec spec) {
+  /// Returns the parts of a spec that a revision keeps.
+  public static SpecRevision revision(ServiceSpec spec) {
     return SpecRevision.newBuilder()
         .setTask(spec.getTaskTemplate())
         .setEndpoint(spec.getEndpointSpec())

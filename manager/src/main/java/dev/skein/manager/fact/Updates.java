@@ -35,6 +35,13 @@ public final class Updates {
     return spec.build();
   }
 
+  /// Whether an update or a rollback is paused.
+  public static boolean isPaused(Service service) {
+    var state = service.getUpdateStatus().getState();
+    return state == UpdateState.UPDATE_STATE_PAUSED
+        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+
   /// Whether a rollback goes on or is paused.
   public static boolean isRollingBack(Service service) {
     var state = service.getUpdateStatus().getState();

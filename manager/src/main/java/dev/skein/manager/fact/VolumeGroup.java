@@ -7,7 +7,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
@@ -102,7 +101,9 @@ public record VolumeGroup(
             .map(VolumeClaim::getVolume)
             .filter(
                 source -> AnonymousVolumes.isName(source) && VolumeHomes.mounts(service, source));
-    return Stream.concat(VolumeHomes.volumesOf(specOf(service, task)).stream(), anonymous)
+    return Stream.concat(
+            VolumeHomes.volumesOf(Revisions.template(service, task.getSpecVersion())).stream(),
+            anonymous)
         .distinct()
         .toList();
   }
@@ -130,11 +131,6 @@ public record VolumeGroup(
         : Service.newBuilder()
             .setSpec(ServiceSpec.newBuilder().setName(claim.getService()))
             .build();
-  }
-
-  private static TaskSpec specOf(Service service, Task task) {
-    var revision = Revisions.find(service, task.getSpecVersion());
-    return revision == null ? service.getSpec().getTaskTemplate() : revision.getTask();
   }
 
   /// Why a job with this need can't have the group, as a sentence; null if it can.

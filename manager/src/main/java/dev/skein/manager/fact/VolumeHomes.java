@@ -3,6 +3,7 @@ package dev.skein.manager.fact;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Mounts;
 import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.MountSpec;
@@ -56,7 +57,7 @@ public final class VolumeHomes {
     /// one that ran on while its node was cut off, or one of a service that was just removed.
     public boolean isOccupied(Task task, ClusterState state) {
       // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
-      if (Lineage.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
+      if (NodeStates.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
         return false;
       }
       for (var other : state.tasksOfNode(node.getId())) {

@@ -1,6 +1,7 @@
 package dev.skein.manager.fact;
 
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConsistency;
@@ -104,7 +105,7 @@ public final class VolumeJobs {
   /// Whether the node is down or has been removed.
   public static boolean isLost(ClusterState state, String nodeId) {
     var node = state.node(nodeId);
-    return node == null || Lineage.isDown(node);
+    return node == null || NodeStates.isDown(node);
   }
 
   /// Whether the task mounts one of the job's volumes, if it runs on one of the job's nodes.

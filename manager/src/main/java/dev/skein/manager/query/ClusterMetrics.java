@@ -4,16 +4,16 @@ import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.Jobs;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.RepositoryHealth;
+import dev.skein.manager.fact.Updates;
 import dev.skein.metrics.Metrics;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -44,7 +44,7 @@ public final class ClusterMetrics {
       metrics.flag(
           "skein_cluster_node_ready",
           "Whether the leader counts the node as ready.",
-          node.getStatus().getState() == NodeState.NODE_STATE_READY,
+          NodeStates.isReady(node),
           "node",
           NodeNames.of(node),
           "node_id",
@@ -179,12 +179,10 @@ public final class ClusterMetrics {
           status.getDesiredTasks(),
           labels);
     }
-    var update = service.getUpdateStatus().getState();
     metrics.flag(
         "skein_service_update_paused",
         "Whether failures have paused an update or a rollback.",
-        update == UpdateState.UPDATE_STATE_PAUSED
-            || update == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED,
+        Updates.isPaused(service),
         labels);
   }
 

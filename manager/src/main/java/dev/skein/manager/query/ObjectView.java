@@ -10,6 +10,7 @@ import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
@@ -18,7 +19,6 @@ import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceStatus;
@@ -177,8 +177,7 @@ public final class ObjectView {
     if (service == null) {
       return TaskDetail.getDefaultInstance();
     }
-    var revision = Revisions.find(service, task.getSpecVersion());
-    var spec = revision == null ? service.getSpec().getTaskTemplate() : revision.getTask();
+    var spec = Revisions.template(service, task.getSpecVersion());
     var networks = state.objects(Kinds.NETWORK);
     return TaskDetail.newBuilder()
         .addAllNetworks(
@@ -235,6 +234,6 @@ public final class ObjectView {
 
   private boolean isOnLostNode(Task task) {
     var node = state.node(task.getNodeId());
-    return node == null || node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+    return node == null || NodeStates.isDown(node);
   }
 }

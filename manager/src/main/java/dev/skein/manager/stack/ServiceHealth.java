@@ -127,7 +127,8 @@ final class ServiceHealth {
 
   /// Whether a slot keeps a task that has failed.
   boolean hasGivenUp() {
-    return tasks.stream().anyMatch(task -> TaskStates.wantsToRun(task) && hasFailed(task));
+    return tasks.stream()
+        .anyMatch(task -> TaskStates.wantsToRun(task) && TaskStates.hasFailed(task));
   }
 
   /// The most restarts that a slot has had.
@@ -149,7 +150,7 @@ final class ServiceHealth {
     var limit = service.getDeployment().getRestarts() + FAILURES_MAX;
     return tasks.stream()
         .filter(task -> TaskStates.isLive(task) && task.getRestarts() >= limit)
-        .filter(task -> task.getStatus().getState() != TaskState.TASK_STATE_RUNNING)
+        .filter(task -> !TaskStates.isRunning(task))
         .max(Comparator.comparing(Task::getCreatedAt, Times::compare))
         .orElse(null);
   }
@@ -162,9 +163,9 @@ final class ServiceHealth {
                 .filter(task -> task.getSpecVersion() == service.getDeployment().getSpecVersion())
             : tasks.stream();
     return candidates
-        .filter(task -> hasFailed(task) || Jobs.isComplete(task))
+        .filter(task -> TaskStates.hasFailed(task) || Jobs.isComplete(task))
         .max(
-            Comparator.comparing(ServiceHealth::hasFailed)
+            Comparator.comparing(TaskStates::hasFailed)
                 .thenComparing(Task::getCreatedAt, Times::compare))
         .orElse(null);
   }
@@ -175,10 +176,5 @@ final class ServiceHealth {
         .filter(task -> task.getStatus().getState() == TaskState.TASK_STATE_STARTING)
         .findFirst()
         .orElse(null);
-  }
-
-  private static boolean hasFailed(Task task) {
-    var end = task.getStatus().getState();
-    return end == TaskState.TASK_STATE_FAILED || end == TaskState.TASK_STATE_REJECTED;
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Repositories;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskContent;
+import dev.skein.manager.fact.Updates;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
 import dev.skein.model.Features;
@@ -25,13 +26,11 @@ import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.UpdateServiceRequest;
-import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -119,7 +118,7 @@ final class ServiceStep {
           SpecDiff.change("RegistryAuth", login == null ? null : "(a login)", "(a new login)"));
     }
     action =
-        !fields.isEmpty() || isPaused(running)
+        !fields.isEmpty() || Updates.isPaused(running)
             ? Action.UPDATE
             : isHealthy(health) ? Action.NONE : Action.WATCH;
   }
@@ -150,16 +149,10 @@ final class ServiceStep {
     return spec.build();
   }
 
-  private static boolean isPaused(Service service) {
-    var state = service.getUpdateStatus().getState();
-    return state == UpdateState.UPDATE_STATE_PAUSED
-        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
-  }
-
   /// Whether tasks have failed and nothing replaces them.
   private static boolean hasEnded(ServiceHealth health, Service service) {
     return health.state() == StackServiceState.STACK_SERVICE_STATE_FAILED
-        && (!isPaused(service) || health.hasGivenUp());
+        && (!Updates.isPaused(service) || health.hasGivenUp());
   }
 
   /// Tasks that run need no monitoring, unless the deployment before has not seen them through.
@@ -197,14 +190,8 @@ final class ServiceStep {
 
   /// Whether all tasks are new after the step.
   boolean replacesTasks() {
-    return !skipsRun() && !TaskContent.isSame(tasksOf(present), tasksOf(spec));
-  }
-
-  private static SpecRevision tasksOf(ServiceSpec spec) {
-    return SpecRevision.newBuilder()
-        .setTask(spec.getTaskTemplate())
-        .setEndpoint(spec.getEndpointSpec())
-        .build();
+    return !skipsRun()
+        && !TaskContent.isSame(TaskContent.revision(present), TaskContent.revision(spec));
   }
 
   /// A job or a service that has completed for the restored revision gets its spec back, and does

@@ -17,6 +17,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.sight.Sight;
 import dev.skein.model.Features;
 import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
 import dev.skein.model.RuntimeKind;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -28,7 +29,6 @@ import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RenewRunRequest;
@@ -231,9 +231,9 @@ final class StackRuns {
           "%s, but was removed: join its machine again, or restore a backup with \"skein volume"
               + " restore --lost %s\"",
           has, name);
-    } else if (Lineage.isDown(holder)) {
+    } else if (NodeStates.isDown(holder)) {
       throw Rejection.precondition("%s, but is down: start that node", has);
-    } else if (holder.getSpec().getAvailability() != NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
+    } else if (!NodeStates.isActive(holder)) {
       throw Rejection.precondition(
           "%s, but takes no new tasks: run \"skein node update --availability active %s\"",
           has, name);

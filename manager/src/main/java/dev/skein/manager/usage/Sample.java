@@ -1,16 +1,15 @@
 package dev.skein.manager.usage;
 
 import dev.skein.model.Measure;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.state.ClusterState;
 import java.util.Arrays;
@@ -75,7 +74,7 @@ final class Sample {
     for (var service : state.services().values()) {
       var used = ofTasks.get(service.getId());
       if (used == null) {
-        var runs = state.tasksOfService(service.getId()).stream().anyMatch(Sample::runs);
+        var runs = state.tasksOfService(service.getId()).stream().anyMatch(TaskStates::isRunning);
         used = runs ? Row.gaps() : zeros.clone();
       }
       used = withMesh(service, used, ofMeshes.getOrDefault(service.getId(), zeros));
@@ -84,7 +83,7 @@ final class Sample {
     // The sum of the other replicas would look like a fall in use.
     silentNodes(state, reports)
         .flatMap(id -> state.tasksOfNode(id).stream())
-        .filter(Sample::runs)
+        .filter(TaskStates::isRunning)
         .forEach(task -> values.remove(task.getServiceId()));
     return values;
   }
@@ -92,7 +91,7 @@ final class Sample {
   /// The ids of the nodes that are not down and have no report.
   static Stream<String> silentNodes(ClusterState state, Map<String, NodeStats> reports) {
     return state.nodes().values().stream()
-        .filter(node -> node.getStatus().getState() != NodeState.NODE_STATE_DOWN)
+        .filter(node -> !NodeStates.isDown(node))
         .map(Node::getId)
         .filter(id -> !reports.containsKey(id));
   }
@@ -145,10 +144,6 @@ final class Sample {
     values[Row.PART + 2] = (values[READ] + values[READ + 1]) / sharers;
     values[Row.PART + 3] = (values[RECEIVED] + values[RECEIVED + 1]) / sharers;
     return values;
-  }
-
-  private static boolean runs(Task task) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
   }
 
   private static double[] node(NodeUsage used) {

@@ -25,12 +25,12 @@ import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.model.Defaults;
 import dev.skein.model.GoDuration;
 import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
@@ -176,8 +176,8 @@ record DrainRehearsal(Survey survey, Node node, boolean moveVolumes) {
 
   private boolean isAlternative(Node other) {
     return !other.getId().equals(node.getId())
-        && other.getStatus().getState() == NodeState.NODE_STATE_READY
-        && other.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
+        && NodeStates.isReady(other)
+        && NodeStates.isActive(other);
   }
 
   /// The state at the end of a drain whose deadline has passed, before any new task has started.

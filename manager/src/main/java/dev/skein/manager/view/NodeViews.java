@@ -12,6 +12,7 @@ import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Load;
@@ -19,7 +20,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRow;
 import dev.skein.proto.v1.NodeRows;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeView;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ViewQuery;
@@ -114,13 +114,13 @@ final class NodeViews {
   }
 
   private String state(Node node) {
-    if (Lineage.isDown(node)) {
+    if (NodeStates.isDown(node)) {
       return "down";
     }
     if (node.hasManagerStatus() && survey.isUnreachable(node)) {
       return "unreachable";
     }
-    if (node.getStatus().getState() != NodeState.NODE_STATE_READY) {
+    if (!NodeStates.isReady(node)) {
       return "unknown";
     }
     if (Requirements.isDrained(node)) {
@@ -137,7 +137,7 @@ final class NodeViews {
   /// The worst first. A worker that was drained before it went down is no problem.
   List<Problem> problems(Node node) {
     var name = NodeNames.of(node);
-    if (Lineage.isDown(node)) {
+    if (NodeStates.isDown(node)) {
       var isPlanned =
           !node.hasManagerStatus()
               && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN;

@@ -5,7 +5,6 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 
 import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.CertificateStatus;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.RepositoryHealth;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.Updates;
@@ -13,6 +12,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.query.explain.RouteProblems;
 import dev.skein.manager.query.explain.VolumeProblems;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DeploymentState;
@@ -95,7 +95,7 @@ final class Overviews {
       var row = views.row(node);
       rows.add(row);
       conditions.add(row.getCondition());
-      var isLost = Lineage.isDown(node) || row.getState().equals("unreachable");
+      var isLost = NodeStates.isDown(node) || row.getState().equals("unreachable");
       for (var each : views.problems(node)) {
         problems.add(new Found(isLost, "node", each.getName(), each.getCondition(), each::getText));
       }
@@ -168,7 +168,7 @@ final class Overviews {
         problems.add(
             new Found(false, "service", name, standing.condition, () -> views.reason(standing)));
       }
-      if ((Updates.isRolling(service) || Standing.isPaused(service))
+      if ((Updates.isRolling(service) || Updates.isPaused(service))
           && !deploying.contains(Survey.stack(service))) {
         rollouts.add(views.rollout(standing));
       }

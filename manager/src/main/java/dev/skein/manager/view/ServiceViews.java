@@ -135,7 +135,7 @@ record ServiceViews(Survey survey) {
     var explained = ServiceExplanation.withoutRefusals(survey.state, service, survey.now);
     var worst =
         standing.tasks.stream()
-            .filter(rated -> Conditions.isBad(rated.condition()) && !Standing.isPaused(service))
+            .filter(rated -> Conditions.isBad(rated.condition()) && !Updates.isPaused(service))
             .min(Comparator.comparingInt(rated -> Conditions.rank(rated.condition())))
             .map(Standing.Rated::task);
     var text = explained.getSentences(Math.min(1, explained.getSentencesCount() - 1));
@@ -215,7 +215,7 @@ record ServiceViews(Survey survey) {
           case UPDATE_STATE_ROLLBACK_COMPLETED -> "rolled back";
           case UPDATE_STATE_COMPLETED, UPDATE_STATE_UNSPECIFIED, UNRECOGNIZED -> "completed";
         };
-    var isOver = !Updates.isRolling(service) && !Standing.isPaused(service);
+    var isOver = !Updates.isRolling(service) && !Updates.isPaused(service);
     return Rollout.newBuilder()
         .setKind("service")
         .setName(service.getSpec().getName())

@@ -22,7 +22,6 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.Revisions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -103,7 +102,8 @@ final class Standing {
   }
 
   private Condition judge(Conditions of, boolean isOutdated) {
-    if (of.count(CONDITION_FAILING) + of.count(CONDITION_DEGRADED) > 0 || isPaused(service)) {
+    if (of.count(CONDITION_FAILING) + of.count(CONDITION_DEGRADED) > 0
+        || Updates.isPaused(service)) {
       var serving = of.count(CONDITION_HEALTHY) + of.count(CONDITION_DEGRADED);
       return serving == 0 && !tasks.isEmpty() ? CONDITION_FAILING : CONDITION_DEGRADED;
     }
@@ -111,12 +111,6 @@ final class Standing {
       return CONDITION_CHANGING;
     }
     return wanted == 0 ? CONDITION_IDLE : CONDITION_HEALTHY;
-  }
-
-  static boolean isPaused(Service service) {
-    var update = service.getUpdateStatus().getState();
-    return update == UpdateState.UPDATE_STATE_PAUSED
-        || update == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
   }
 
   /// The slots with a task that runs.
@@ -134,7 +128,7 @@ final class Standing {
   }
 
   private boolean isRunning(Task task) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+    return TaskStates.isRunning(task)
         && task.getStatus().getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY
         && !survey.isLost(task);
   }

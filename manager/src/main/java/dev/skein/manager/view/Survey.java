@@ -1,18 +1,18 @@
 package dev.skein.manager.view;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.sight.Sight;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.proto.v1.ViewQuery;
 import dev.skein.state.ClusterState;
@@ -49,7 +49,7 @@ final class Survey {
     this.peers = peers;
     this.now = now;
     for (var node : state.nodes().values()) {
-      if (!Lineage.isDown(node)) {
+      if (!NodeStates.isDown(node)) {
         liveNodes.add(node.getId());
       }
     }
@@ -110,14 +110,13 @@ final class Survey {
   // ---- Loads, which are empty without a fresh report
 
   Optional<Load> load(Node node) {
-    return Optional.ofNullable(Lineage.isDown(node) ? null : stats.get(node.getId()))
+    return Optional.ofNullable(NodeStates.isDown(node) ? null : stats.get(node.getId()))
         .map(report -> load(report.getNode().getNanoCpus(), report.getNode().getMemoryBytes()));
   }
 
   Optional<Load> load(Stream<Task> tasks) {
     return tasks
-        .filter(
-            task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING && !isLost(task))
+        .filter(task -> TaskStates.isRunning(task) && !isLost(task))
         .map(
             task ->
                 tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId()))

@@ -11,11 +11,11 @@ import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.manager.session.volume.VolumeQuestions;
 import dev.skein.model.Features;
 import dev.skein.model.Mounts;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.state.ClusterState;
@@ -119,10 +119,7 @@ public record CopyNodes(VolumeQuestions questions) implements ExecBroker.Volumes
                             .anyMatch(other -> other.getName().startsWith(stack)))
             .thenComparingLong(VolumeInventory::getFreeBytes);
     return state.nodes().values().stream()
-        .filter(
-            suits.and(
-                node ->
-                    node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE))
+        .filter(suits.and(NodeStates::isActive))
         .max(
             Comparator.comparing(
                 node -> Objects.requireNonNull(inventories.get(node.getId())), order))

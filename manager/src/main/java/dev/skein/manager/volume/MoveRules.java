@@ -7,9 +7,9 @@ import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.volume.VolumeJobRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.MoveVolumeRequest;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.StoredVolume;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJob;
@@ -62,8 +62,7 @@ final class MoveRules {
       throw precondition("volume %s is on node %s already", volume, name);
     }
     var target = state.node(draft.getTargetNodeId());
-    if (target != null
-        && target.getSpec().getAvailability() != NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
+    if (target != null && !NodeStates.isActive(target)) {
       throw precondition(
           "node %s is paused or drained: run \"skein node update --availability active %s\" first",
           name, name);

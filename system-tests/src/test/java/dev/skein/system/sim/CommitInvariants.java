@@ -7,6 +7,7 @@ import dev.skein.manager.fact.Slot;
 import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -117,7 +118,7 @@ final class CommitInvariants {
 
   /// Users and the cluster itself remove nodes, but only nodes that are down.
   private static void onlyWhatIsDownIsRemoved(Node node) {
-    require(Lineage.isDown(node), "node %s was removed while it was there", node.getId());
+    require(NodeStates.isDown(node), "node %s was removed while it was there", node.getId());
   }
 
   private static boolean changedLately(Task task, ClusterState state) {

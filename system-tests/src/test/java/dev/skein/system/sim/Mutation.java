@@ -15,6 +15,7 @@ import dev.skein.manager.plan.restart.EvictPlanner;
 import dev.skein.manager.plan.restart.RestartPlanner;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.update.UpdatePlanner;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ScheduleConcurrency;
@@ -391,7 +392,7 @@ enum Mutation {
   private static void removing(ClusterState state, Dirty dirty, List<Change> changes) {
     for (var id : dirty.nodes()) {
       var node = state.node(id);
-      if (node != null && node.getSpec().getEphemeral() && !Lineage.isDown(node)) {
+      if (node != null && node.getSpec().getEphemeral() && !NodeStates.isDown(node)) {
         changes.add(ChangeSets.remove(Kinds.NODE, id, node.getVersion()));
       }
     }

@@ -1,13 +1,12 @@
 package dev.skein.manager.duty.autoscale;
 
 import dev.skein.manager.query.stats.StatsView;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.util.Map;
@@ -40,8 +39,7 @@ record Demand(
     var measured = 0;
     var cpu = 0.0;
     for (var task : state.tasksOfService(service.getId())) {
-      if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
-          || !TaskStates.wantsToRun(task)) {
+      if (!TaskStates.isRunning(task) || !TaskStates.wantsToRun(task)) {
         continue;
       }
       running++;
@@ -82,9 +80,7 @@ record Demand(
 
   /// Nano-CPUs that one replica may count on: its reservation, else its limit, else one CPU.
   private static long given(Service service, Task task) {
-    var revision = Revisions.find(service, task.getSpecVersion());
-    var resources =
-        (revision == null ? Revisions.current(service) : revision).getTask().getResources();
+    var resources = Revisions.template(service, task.getSpecVersion()).getResources();
     if (resources.getReservations().getNanoCpus() > 0) {
       return resources.getReservations().getNanoCpus();
     }
@@ -93,8 +89,7 @@ record Demand(
 
   private static boolean isComplete(ClusterState state, Map<String, NodeStats> fresh) {
     for (var node : state.nodes().values()) {
-      if (node.getStatus().getState() == NodeState.NODE_STATE_READY
-          && !fresh.containsKey(node.getId())) {
+      if (NodeStates.isReady(node) && !fresh.containsKey(node.getId())) {
         return false;
       }
     }

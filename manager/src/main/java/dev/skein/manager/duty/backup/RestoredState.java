@@ -6,6 +6,7 @@ import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -194,7 +195,7 @@ public final class RestoredState {
   private static Node awaited(Node node, Restoration restoration) {
     var worker = node.toBuilder().clearManagerStatus().clearManagerProblem();
     worker.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
-    if (node.getStatus().getState() != NodeState.NODE_STATE_DOWN) {
+    if (!NodeStates.isDown(node)) {
       worker
           .getStatusBuilder()
           .setState(NodeState.NODE_STATE_UNKNOWN)

@@ -4,9 +4,9 @@ import dev.skein.manager.fact.DisruptionBudget;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Services;
 import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -32,7 +32,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
 
   /// Why the cluster can't risk the node now.
   Optional<String> obstacle() {
-    if (!isReady(node)) {
+    if (!NodeStates.isReady(node)) {
       return Optional.of("it is not ready");
     }
     var managers = state.nodes().values().stream().filter(Node::hasManagerStatus).toList();
@@ -102,7 +102,7 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
   private Map<String, Trouble> troubles() {
     var found = new TreeMap<String, Trouble>();
     for (var each : state.nodes().values()) {
-      if (!isReady(each)) {
+      if (!NodeStates.isReady(each)) {
         found.put(each.getId(), new Trouble(2, "node " + NodeNames.of(each) + " is not ready"));
       } else if (isUnreachable(each)) {
         found.put(
@@ -145,9 +145,5 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
 
   private boolean isUnreachable(Node some) {
     return some.hasManagerStatus() && !reachable.contains(some.getManagerStatus().getRaftId());
-  }
-
-  static boolean isReady(Node some) {
-    return some.getStatus().getState() == NodeState.NODE_STATE_READY;
   }
 }

@@ -18,9 +18,9 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Upgrades;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeReport;
 import dev.skein.proto.v1.UpgradeStep;
@@ -72,8 +72,7 @@ record UpgradeRound(
     var silent = 0;
     for (var node : waiting()) {
       var report = report(node);
-      if (report.getStage() == UPGRADE_STAGE_UNSPECIFIED
-          && node.getStatus().getState() != NodeState.NODE_STATE_DOWN) {
+      if (report.getStage() == UPGRADE_STAGE_UNSPECIFIED && !NodeStates.isDown(node)) {
         silent++;
       }
       refusal(node, report)
@@ -109,7 +108,7 @@ record UpgradeRound(
     }
     if (report.getStage() != UPGRADE_STAGE_PREPARED) {
       return Optional.of(
-          UpgradeHealth.isReady(node)
+          NodeStates.isReady(node)
               ? "it did not prepare within --timeout, or its version is too old for this command"
               : "it is not ready");
     }
@@ -169,7 +168,7 @@ record UpgradeRound(
     var report = report(node);
     // Wait until the stored description shows the reported version: the feature level depends on
     // it.
-    var present = UpgradeHealth.isReady(node) && report.getRunning().equals(Upgrades.version(node));
+    var present = NodeStates.isReady(node) && report.getRunning().equals(Upgrades.version(node));
     if (present && report.getStage() == UPGRADE_STAGE_FAILED) {
       var seen = upgrade().getRegression().isEmpty() ? "" : upgrade().getRegression() + "; ";
       var message =

@@ -23,6 +23,7 @@ import dev.skein.proto.v1.VirtualIp;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.PersistentMap;
+import dev.skein.state.Revisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -167,7 +168,7 @@ public final class AddressPlanner implements Planner {
             return;
           }
           try {
-            attach(task, Endpoints.template(service, task.getSpecVersion()));
+            attach(task, Revisions.template(service, task.getSpecVersion()));
           } catch (Addresses.Unavailable unavailable) {
             reasons.put(task.getSpecVersion(), unavailable.reason());
           }

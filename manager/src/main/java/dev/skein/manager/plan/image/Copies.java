@@ -6,9 +6,9 @@ import static dev.skein.proto.v1.HolderState.HOLDER_STATE_FAILED;
 import static dev.skein.state.StoredImages.COPIES;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.Wait;
 import dev.skein.model.ImageName;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Blob;
@@ -100,7 +100,7 @@ final class Copies {
 
   private boolean isStuck(Image image, ImageHolder holder, Node node) {
     return holder.getState() == HOLDER_STATE_COPYING
-        && (Lineage.isDown(node)
+        && (NodeStates.isDown(node)
             || isOver(holder.getSince(), COPY_MAX.plusSeconds(StoredImages.size(image) >> 20)));
   }
 
@@ -115,7 +115,7 @@ final class Copies {
 
   private boolean counts(ImageHolder holder, Node node) {
     return holder.getState() != HOLDER_STATE_FAILED
-        && !(Lineage.isDown(node) && isOver(node.getStatus().getSince(), DOWN_MAX));
+        && !(NodeStates.isDown(node) && isOver(node.getStatus().getSince(), DOWN_MAX));
   }
 
   private boolean isOver(Timestamp from, Duration length) {

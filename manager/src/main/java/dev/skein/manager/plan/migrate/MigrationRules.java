@@ -8,14 +8,14 @@ import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeHomes;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Vms;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.state.ClusterState;
@@ -54,8 +54,8 @@ public final class MigrationRules {
     var reason = "no other node is active";
     for (var node : state.nodes().values()) {
       if (!node.getId().equals(task.getNodeId())
-          && !Lineage.isDown(node)
-          && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
+          && !NodeStates.isDown(node)
+          && NodeStates.isActive(node)) {
         var misfit = misfit(state, task, node);
         if (misfit == null) {
           return null;
@@ -87,7 +87,7 @@ public final class MigrationRules {
     if (!Vms.isVm(spec)) {
       return "it is no virtual machine";
     }
-    if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
+    if (!TaskStates.isRunning(task)
         || !task.getStatus().hasVm()
         || Lineage.isLost(task, state)
         || !Lineage.of(state, Slot.of(task)).filling().equals(List.of(task))) {

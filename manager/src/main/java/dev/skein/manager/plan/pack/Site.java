@@ -3,10 +3,10 @@ package dev.skein.manager.plan.pack;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.plan.Demand;
 import dev.skein.manager.plan.schedule.Requirements;
+import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.VolumeInventory;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -59,7 +59,7 @@ final class Site {
   }
 
   boolean isReady() {
-    return node.getStatus().getState() == NodeState.NODE_STATE_READY;
+    return NodeStates.isReady(node);
   }
 
   /// Whether its tasks stay unless the plan moves them.

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.pack;
 
+import dev.skein.manager.plan.rearrange.ReplicaCounts;
 import dev.skein.manager.plan.schedule.SpreadLabels;
 import java.util.HashMap;
 import java.util.List;
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// is a list of values of the labels of the service's placement preferences, outermost first.
 final class Spread {
   private final List<String> labels;
-  private final Map<Site, Integer> nodes = new HashMap<>();
+  private final ReplicaCounts nodes = new ReplicaCounts();
   private final Map<List<String>, Integer> zones = new HashMap<>();
 
   Spread(List<String> labels) {
@@ -18,7 +19,7 @@ final class Spread {
   }
 
   void count(Site site, int sign) {
-    nodes.merge(site, sign, (a, b) -> a + b == 0 ? null : a + b);
+    nodes.add(site.node.getId(), sign);
     var values = SpreadLabels.values(site.node, labels);
     for (var depth = 1; depth <= values.size(); depth++) {
       zones.merge(values.subList(0, depth), sign, Integer::sum);
@@ -27,7 +28,7 @@ final class Spread {
 
   /// Why so many replicas may not go from one node to the other; null if they may.
   @Nullable String objection(Site from, Site to, int replicas) {
-    if (nodes.size() == 2 && nodes.containsKey(to) && nodes.getOrDefault(from, 0) == replicas) {
+    if (nodes.leavesOneNode(from.node.getId(), to.node.getId(), replicas)) {
       return "its service would run on one node only";
     }
     var left = SpreadLabels.values(from.node, labels);

@@ -107,10 +107,7 @@ final class Survey {
     var running = new TreeSet<Integer>();
     for (var task : state.tasksOfService(service.getId())) {
       var site = sites.get(task.getNodeId());
-      if (site == null
-          || !site.isUp()
-          || !TaskStates.isLive(task)
-          || Lineage.wasNeverAssigned(task)) {
+      if (site == null || !site.isUp() || !TaskStates.isPlaced(task)) {
         continue;
       }
       if (mode.isJob()) {
@@ -204,8 +201,7 @@ final class Survey {
     if (query.getKeepVolumes() && VolumeHomes.binds(state, service)) {
       return name + " has its volume data on this node";
     }
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
-            && Lineage.of(state, Slot.of(task)).filling().size() == 1
+    return TaskStates.isRunning(task) && Lineage.of(state, Slot.of(task)).filling().size() == 1
         ? null
         : name + " does not run, or is being replaced";
   }

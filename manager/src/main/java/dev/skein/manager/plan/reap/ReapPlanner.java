@@ -2,11 +2,13 @@ package dev.skein.manager.plan.reap;
 
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Slot;
+import dev.skein.manager.fact.Updates;
 import dev.skein.manager.plan.Dirty;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
@@ -14,7 +16,6 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Limits;
 import java.time.Duration;
@@ -104,7 +105,7 @@ public final class ReapPlanner implements Planner {
     /// Examines other down nodes again when their tasks are to be orphaned.
     void reapNode(String id) {
       var node = state.node(id);
-      if (node == null || !Lineage.isDown(node)) {
+      if (node == null || !NodeStates.isDown(node)) {
         return;
       }
       if (isEphemeral(node) && !now.isBefore(removeAt(node))) {
@@ -159,14 +160,7 @@ public final class ReapPlanner implements Planner {
       if (history < 0) {
         return Long.MAX_VALUE;
       }
-      return service != null && isUpdating(service) ? Math.max(history, 2) : history;
-    }
-
-    private static boolean isUpdating(Service service) {
-      var state = service.getUpdateStatus().getState();
-      return state == UpdateState.UPDATE_STATE_UPDATING
-          || state == UpdateState.UPDATE_STATE_CANARY
-          || state == UpdateState.UPDATE_STATE_ROLLBACK_STARTED;
+      return service != null && Updates.isRolling(service) ? Math.max(history, 2) : history;
     }
 
     /// Whether the task is no history: no node ever had it, or it is to be removed and has stopped
@@ -191,7 +185,7 @@ public final class ReapPlanner implements Planner {
       var node = state.node(task.getNodeId());
       if (node == null) {
         orphan(task, "the node was removed from the cluster");
-      } else if (Lineage.isDown(node) && !now.isBefore(orphanAt(node))) {
+      } else if (NodeStates.isDown(node) && !now.isBefore(orphanAt(node))) {
         orphan(task, "the node has been down for " + ORPHAN_AFTER.toHours() + " hours");
       }
     }

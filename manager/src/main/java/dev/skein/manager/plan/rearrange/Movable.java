@@ -9,12 +9,11 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.Joiners;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -41,7 +40,7 @@ public final class Movable {
 
   /// Whether a task on another node may take over from this one now.
   public static boolean isMovable(Task task, ClusterState state) {
-    if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING
+    if (!TaskStates.isRunning(task)
         || !TaskStates.wantsToRun(task)
         || task.getSlot() == 0
         // Only the scheduler can assign another node's generic resources.
@@ -61,7 +60,7 @@ public final class Movable {
   static long missing(Service service, ClusterState state) {
     var running = new HashSet<Integer>();
     for (var task : state.tasksOfService(service.getId())) {
-      if (task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+      if (TaskStates.isRunning(task)
           && TaskStates.wantsToRun(task)
           && !Lineage.isLost(task, state)) {
         running.add(task.getSlot());
@@ -114,9 +113,8 @@ public final class Movable {
   /// The nodes that are ready and active.
   static List<Node> usableNodes(ClusterState state) {
     return state.nodes().values().stream()
-        .filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY)
-        .filter(
-            node -> node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+        .filter(NodeStates::isReady)
+        .filter(NodeStates::isActive)
         .toList();
   }
 

@@ -13,12 +13,12 @@ import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Rearrangement;
 import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
@@ -103,7 +103,7 @@ final class Progress {
     if (last != null && last.getMovedFrom().equals(move.getTaskId())) {
       if (filling.size() > 1) {
         underWay.add(move.getTaskId());
-      } else if (last.getStatus().getState() == TaskState.TASK_STATE_RUNNING) {
+      } else if (TaskStates.isRunning(last)) {
         arrived(last.getRunningSince());
       }
     } else if (last != null

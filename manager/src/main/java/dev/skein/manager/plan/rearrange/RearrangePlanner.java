@@ -91,9 +91,7 @@ public final class RearrangePlanner implements Planner {
     void lookAtMove(Slot slot, Lineage lineage) {
       var filling = lineage.filling();
       var last = filling.isEmpty() ? null : filling.getLast();
-      if (last == null
-          || last.getMovedFrom().isEmpty()
-          || last.getStatus().getState() == TaskState.TASK_STATE_RUNNING) {
+      if (last == null || last.getMovedFrom().isEmpty() || TaskStates.isRunning(last)) {
         return;
       }
       if (filling.stream().noneMatch(task -> isMovedBy(last, task) && isWell(task))) {
@@ -118,8 +116,7 @@ public final class RearrangePlanner implements Planner {
     }
 
     private boolean isWell(Task task) {
-      return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
-          && !Lineage.isLost(task, state);
+      return TaskStates.isRunning(task) && !Lineage.isLost(task, state);
     }
 
     private @Nullable String whyHopeless(Task successor, Instant deadline) {

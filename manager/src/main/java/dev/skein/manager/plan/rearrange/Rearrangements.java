@@ -29,13 +29,7 @@ public final class Rearrangements {
       @Nullable Service service,
       boolean moveVolumes) {
     if (purpose == RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE) {
-      var plan = ConsolidatePlan.of(state, moveVolumes);
-      return RearrangeResponse.newBuilder()
-          .addAllMoves(plan.moves())
-          .addAllWarnings(Movable.warnings(state, plan.moves()))
-          .addAllEmptiedNodeIds(plan.emptied())
-          .addAllRemarks(plan.remarks())
-          .build();
+      return ConsolidatePlan.of(state, moveVolumes);
     }
     var moves =
         service == null

@@ -3,7 +3,6 @@ package dev.skein.manager.plan.reconcile;
 import dev.skein.manager.fact.Slot;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -88,10 +87,7 @@ final class Replicated {
 
   private record Filled(int number, String nodeId, boolean running) {
     static Filled by(Task task) {
-      return new Filled(
-          task.getSlot(),
-          task.getNodeId(),
-          task.getStatus().getState() == TaskState.TASK_STATE_RUNNING);
+      return new Filled(task.getSlot(), task.getNodeId(), TaskStates.isRunning(task));
     }
 
     /// During a replacement, the slot counts where its task runs.

@@ -18,6 +18,7 @@ import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
@@ -137,7 +138,7 @@ public final class EvictPlanner implements Planner {
       for (var task : filling) {
         var node = state.node(task.getNodeId());
         if (node == null
-            || Lineage.isDown(node)
+            || NodeStates.isDown(node)
             || TaskStates.isTerminal(task.getStatus().getState())) {
           continue;
         }

@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.restart;
 
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Services;
 import dev.skein.manager.fact.Slot;
@@ -20,6 +19,7 @@ import dev.skein.model.Times;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -75,7 +75,7 @@ public final class JoinerPlanner implements Planner {
         || !TaskStates.isLive(task)) {
       return List.of();
     }
-    var container = Endpoints.template(service, task.getSpecVersion()).getContainerSpec();
+    var container = Revisions.template(service, task.getSpecVersion()).getContainerSpec();
     return container.hasNamespaceOwners()
         ? SharedNamespaces.owners(container.getNamespaceOwners())
         : List.of();

@@ -142,7 +142,7 @@ public final class RestartPlanner implements Planner {
       if (service.staysFor(task, successor, state)) {
         return;
       }
-      var replaced = successor.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
+      var replaced = TaskStates.isRunning(successor);
       var ended = TaskStates.isTerminal(task.getStatus().getState());
       if (replaced || ended || Lineage.isLost(task, state)) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);

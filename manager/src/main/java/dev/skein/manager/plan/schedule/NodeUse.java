@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.model.Quantity;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
-import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -23,7 +23,6 @@ final class NodeUse {
   /// no time for anything else.
   static final int STARTING_MAX = 100;
 
-  private static final int NANO_DIGITS = 9;
   private static final int MEBIBYTE_BITS = 20;
 
   private long nanoCpus;
@@ -130,9 +129,9 @@ final class NodeUse {
     if (!fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())) {
       return "%s of %s CPUs are free, it needs %s"
           .formatted(
-              cpus(capacity.getNanoCpus() - nanoCpus),
-              cpus(capacity.getNanoCpus()),
-              cpus(wanted.getNanoCpus()));
+              Quantity.cpus(capacity.getNanoCpus() - nanoCpus),
+              Quantity.cpus(capacity.getNanoCpus()),
+              Quantity.cpus(wanted.getNanoCpus()));
     }
     if (!fits(memoryBytes, wanted.getMemoryBytes(), capacity.getMemoryBytes())) {
       return "%s of %s of memory are free, it needs %s"
@@ -142,10 +141,6 @@ final class NodeUse {
               mebibytes(wanted.getMemoryBytes()));
     }
     return genericUse.shortage(capacity, wanted);
-  }
-
-  private static String cpus(long nanoCpus) {
-    return BigDecimal.valueOf(nanoCpus, NANO_DIGITS).stripTrailingZeros().toPlainString();
   }
 
   private static String mebibytes(long bytes) {

@@ -247,7 +247,7 @@ final class Occupancy {
     if (isStarting(task)) {
       use.countStarting(group(task), sign);
     }
-    if (isFailed(task)) {
+    if (TaskStates.hasFailed(task)) {
       if (sign > 0) {
         use.addFailure(group(task), task.getId(), Times.instant(task.getUpdatedAt()));
       } else {
@@ -265,11 +265,6 @@ final class Occupancy {
     if (ofGroup != null && ofGroup.remove(task) && ofGroup.isEmpty()) {
       waiting.remove(group);
     }
-  }
-
-  private static boolean isFailed(Task task) {
-    var status = task.getStatus().getState();
-    return status == TaskState.TASK_STATE_FAILED || status == TaskState.TASK_STATE_REJECTED;
   }
 
   static NodeUse.Group group(Task task) {

@@ -8,6 +8,7 @@ import dev.skein.model.Features;
 import dev.skein.model.ImageName;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Ports;
 import dev.skein.model.TaskImages;
 import dev.skein.model.Vms;
@@ -16,7 +17,6 @@ import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Protocol;
@@ -147,8 +147,7 @@ public record Requirements(
 
   /// Why the node can't get such a task, whatever tasks it has now; null when it may get one.
   public @Nullable Refusal refusalOf(Node node) {
-    if (node.getStatus().getState() != NodeState.NODE_STATE_READY
-        || node.getStatus().getShuttingDown()) {
+    if (!NodeStates.isReady(node) || node.getStatus().getShuttingDown()) {
       return Refusal.NOT_READY;
     }
     var availability = node.getSpec().getAvailability();

@@ -2,7 +2,6 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.ClaimHolders;
-import dev.skein.manager.fact.Endpoints;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.Slot;
@@ -17,6 +16,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.model.Defaults;
 import dev.skein.model.Mode;
 import dev.skein.model.NodePaths;
+import dev.skein.model.NodeStates;
 import dev.skein.model.SharedNamespaces;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -26,6 +26,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Revisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -182,7 +183,7 @@ public final class SchedulePlanner implements Planner {
     private boolean placeJoiners(
         Service service, NodeUse.Group group, Map<Integer, VolumeHomes.Home> homes) {
       var names =
-          Endpoints.template(service, group.specVersion()).getContainerSpec().getNamespaceOwners();
+          Revisions.template(service, group.specVersion()).getContainerSpec().getNamespaceOwners();
       if (SharedNamespaces.owners(names).isEmpty()) {
         return false;
       }
@@ -275,7 +276,7 @@ public final class SchedulePlanner implements Planner {
                 + " (its machine joined again as node %s, which does not satisfy %s)"
                     .formatted(heir.getId(), violated));
       } else if (heir == null
-          && Lineage.isDown(home.node())
+          && NodeStates.isDown(home.node())
           && BackupStates.isBackedUp(state, task)) {
         explain(
             task,
@@ -295,7 +296,7 @@ public final class SchedulePlanner implements Planner {
       } else if (home.isOccupied(task, state)) {
         explain(task, waiting + " (the task before it is still stopping)");
       } else if (Requirements.isDrained(home.node())
-          && !Lineage.isDown(home.node())
+          && !NodeStates.isDown(home.node())
           && !NodePaths.isPath(volume)
           && !home.node().getSpec().getMoveVolumes()) {
         explain(
@@ -388,7 +389,7 @@ public final class SchedulePlanner implements Planner {
       for (var old : Lineage.of(state, Slot.of(task)).filling()) {
         var node = state.node(old.getNodeId());
         if (old.getSpecVersion() != task.getSpecVersion()
-            && old.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+            && TaskStates.isRunning(old)
             && node != null
             && requirements.refusalOf(node) == null) {
           occupancy.giveBack(node.getId(), old);

@@ -55,7 +55,8 @@ final class RollingSlots {
       add(Lineage.of(slot.getValue()));
     }
     outOfDate.sort(
-        Comparator.comparing((Lineage lineage) -> isRunning(lineage.filling().getLast())));
+        Comparator.comparing(
+            (Lineage lineage) -> TaskStates.isRunning(lineage.filling().getLast())));
   }
 
   private void add(Lineage lineage) {
@@ -101,7 +102,9 @@ final class RollingSlots {
             filling.getLast().getStatus().getState(), TaskState.TASK_STATE_RUNNING)
         && filling.stream()
             .anyMatch(
-                task -> isRunning(task) && !service.isUpToDate(task, state.node(task.getNodeId())));
+                task ->
+                    TaskStates.isRunning(task)
+                        && !service.isUpToDate(task, state.node(task.getNodeId())));
   }
 
   /// The task that was to be replaced, but runs what the service has gone back to.
@@ -195,7 +198,7 @@ final class RollingSlots {
         || Slot.of(task).isNowhere()) {
       return true;
     }
-    return isRunning(task)
+    return TaskStates.isRunning(task)
         ? isPast(new Wait(Times.instant(task.getRunningSince()), afterRunning).end(now))
         : isPast(rollout.deadline(Times.instant(task.getCreatedAt())));
   }
@@ -273,9 +276,5 @@ final class RollingSlots {
       return false;
     }
     return true;
-  }
-
-  static boolean isRunning(Task task) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
   }
 }

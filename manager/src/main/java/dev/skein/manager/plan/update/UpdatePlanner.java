@@ -17,6 +17,7 @@ import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.Routes;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Route;
@@ -96,12 +97,6 @@ public final class UpdatePlanner implements Planner {
     return !filling.isEmpty() && !Revisions.isCurrent(service, filling.getLast());
   }
 
-  private static boolean isPaused(Service service) {
-    var state = service.getUpdateStatus().getState();
-    return state == UpdateState.UPDATE_STATE_PAUSED
-        || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
-  }
-
   private final class Round {
     private final ClusterState state;
     private final Set<String> restoredRoutes = new HashSet<>();
@@ -120,7 +115,7 @@ public final class UpdatePlanner implements Planner {
       var slots = new RollingSlots(state, new ServiceRevisions(service), stopFirst, now);
       // If the service went back to what a slot still runs, the slot's replacement is needless.
       slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
-      if (isPaused(service)) {
+      if (Updates.isPaused(service)) {
         return;
       }
       if (!Updates.isRolling(service)) {
@@ -308,7 +303,7 @@ public final class UpdatePlanner implements Planner {
       var filling = lineage.filling();
       var kept =
           rollout.isStartFirst()
-              ? filling.stream().filter(RollingSlots::isRunning).toList()
+              ? filling.stream().filter(TaskStates::isRunning).toList()
               : List.<Task>of();
       for (var task : filling) {
         if (!kept.contains(task)) {

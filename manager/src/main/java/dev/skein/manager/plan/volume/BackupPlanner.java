@@ -12,12 +12,12 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.Wake;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.BackupSettings;
+import dev.skein.model.NodeStates;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -91,11 +91,10 @@ public final class BackupPlanner implements Planner {
 
   private static boolean mustWait(
       ClusterState state, Node node, VolumeGroup group, Instant due, Instant now) {
-    return node.getStatus().getState() != NodeState.NODE_STATE_READY
+    return !NodeStates.isReady(node)
         || VolumeJobs.of(state, node.getId(), group.volumes()) != null
         || (now.isBefore(due.plus(START_WAIT))
-            && group.tasks().stream()
-                .anyMatch(task -> task.getStatus().getState() != TaskState.TASK_STATE_RUNNING));
+            && group.tasks().stream().anyMatch(task -> !TaskStates.isRunning(task)));
   }
 
   /// A backup that can't begin is recorded as failed, so that users see why.

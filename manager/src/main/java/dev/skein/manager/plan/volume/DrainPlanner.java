@@ -12,6 +12,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.migrate.Evacuation;
 import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
@@ -80,7 +81,7 @@ public final class DrainPlanner implements Planner {
     var nodes =
         draining.stream()
             .map(id -> Objects.requireNonNull(state.node(id)))
-            .filter(node -> !Lineage.isDown(node))
+            .filter(node -> !NodeStates.isDown(node))
             .toList();
     var migrates = false;
     for (var node : nodes) {
@@ -276,8 +277,7 @@ public final class DrainPlanner implements Planner {
     var rules = new VolumeJobRules(state, now);
     var refusals = new LinkedHashSet<String>();
     for (var other : state.nodes().values()) {
-      if (!other.getId().equals(node.getId())
-          && other.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE) {
+      if (!other.getId().equals(node.getId()) && NodeStates.isActive(other)) {
         try {
           var _ = rules.begin(draft(ORIGIN, other.getId()), group);
           return null;

@@ -25,9 +25,9 @@ import dev.skein.manager.plan.claim.ClaimPlanner;
 import dev.skein.manager.plan.restart.Successors;
 import dev.skein.manager.plan.schedule.ServiceRevisions;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
@@ -162,7 +162,7 @@ public final class VolumeJobPlanner implements Planner {
     private @Nullable String absence(String nodeId, Duration patience) {
       var node = state.node(nodeId);
       if (node == null
-          || (Lineage.isDown(node)
+          || (NodeStates.isDown(node)
               && isPast(Times.instant(node.getStatus().getSince()), patience))) {
         return "node %s %s"
             .formatted(
@@ -386,7 +386,7 @@ public final class VolumeJobPlanner implements Planner {
 
     private boolean isReady(String nodeId) {
       var node = state.node(nodeId);
-      return node != null && node.getStatus().getState() == NodeState.NODE_STATE_READY;
+      return node != null && NodeStates.isReady(node);
     }
 
     private void fail(VolumeJob job, String reason) {

@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.volume;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeGroup;
@@ -9,6 +8,7 @@ import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.AnonymousVolumes;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
@@ -214,7 +214,7 @@ public final class VolumeJobRules {
     }
     var source = state.node(job.getSourceNodeId());
     var name = VolumeJobs.nodeName(state, job.getSourceNodeId());
-    if (source == null || Lineage.isDown(source)) {
+    if (source == null || NodeStates.isDown(source)) {
       return "node %s, which has the volume, %s"
           .formatted(name, source == null ? "was removed" : "is down");
     }

@@ -9,11 +9,10 @@ import dev.skein.manager.plan.migrate.MigrationRules;
 import dev.skein.manager.plan.schedule.MoveBoard;
 import dev.skein.manager.plan.schedule.Requirements;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJobType;
@@ -95,7 +94,7 @@ public final class VolumeTargets {
     if (node.getId().equals(group.nodeId())) {
       return group.volumes().isEmpty() ? "it is there already" : "the volume is there already";
     }
-    if (node.getStatus().getState() != NodeState.NODE_STATE_READY) {
+    if (!NodeStates.isReady(node)) {
       return "the node is not ready";
     }
     var refusal = group.volumes().isEmpty() ? null : lack(node, type);
@@ -200,8 +199,7 @@ public final class VolumeTargets {
                 .sum();
     return state.nodes().values().stream()
         .filter(allowed)
-        .filter(
-            node -> node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+        .filter(NodeStates::isActive)
         .sorted(Comparator.comparingInt(copies).thenComparingInt(node -> board.tasks(node.getId())))
         .filter(node -> refusal(group, node, type) == null)
         .findFirst()

@@ -22,7 +22,6 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -168,9 +167,7 @@ public final class Convergence {
   /// A slot with repeated failures always has a fresh task: the last failure has the reason.
   private String lastFailure(Task task) {
     for (var earlier : Lineage.of(state, Slot.of(task)).tasks().reversed()) {
-      var end = earlier.getStatus().getState();
-      if ((end == TaskState.TASK_STATE_FAILED || end == TaskState.TASK_STATE_REJECTED)
-          && isUpToDate(earlier)) {
+      if (TaskStates.hasFailed(earlier) && isUpToDate(earlier)) {
         return earlier.getStatus().getErr();
       }
     }

@@ -5,9 +5,9 @@ import dev.skein.manager.fact.ClusterApi;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.sight.Sight;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteSummary;
@@ -50,8 +50,7 @@ public final class RouteListing {
   private static Stream<RouteSummary> ofApi(ClusterState state, Instant now) {
     var managers = ExplainServiceResponse.newBuilder().setServiceName(Routes.API_SERVICE);
     var all = ClusterApi.managers(state);
-    var ready =
-        all.stream().filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY);
+    var ready = all.stream().filter(NodeStates::isReady);
     managers.setWantedTasks(all.size()).setAchievedTasks(ready.count());
     return RouteUses.of(state.cluster()).stream()
         .map(route -> summary(state, managers.build(), route, now));

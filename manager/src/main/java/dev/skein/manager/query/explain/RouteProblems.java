@@ -5,11 +5,11 @@ import dev.skein.manager.fact.CertificateStatus.Health;
 import dev.skein.manager.fact.ClusterRoutes;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.RouteUses;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -79,7 +79,7 @@ public final class RouteProblems {
     var config = ClusterRoutes.config(state);
     var serving =
         state.nodes().values().stream()
-            .filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY)
+            .filter(NodeStates::isReady)
             .filter(node -> ClusterRoutes.serves(state, node))
             .toList();
     if (serving.isEmpty()) {

@@ -106,7 +106,7 @@ public final class ServiceExplanation {
             ? Defaults.replicas(service.getSpec())
             : filled + NodeSlots.of(service, state).unfilled().size();
     var missing = Math.max(0, wanted - filled);
-    var paused = isStopped();
+    var paused = Updates.isPaused(service);
     // If no node may run a global service, a task that says so is still to be created.
     var unseen = wanted == 0 && wrong.isEmpty() && !Defaults.isReplicated(service.getSpec());
     answer.setWantedTasks(wanted).setAchievedTasks(running);
@@ -201,12 +201,6 @@ public final class ServiceExplanation {
 
   private boolean isWell(Task task) {
     return SlotSentence.isWell(task, state);
-  }
-
-  private boolean isStopped() {
-    var update = service.getUpdateStatus().getState();
-    return update == UpdateState.UPDATE_STATE_PAUSED
-        || update == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
   }
 
   /// Says where a replica has left an anonymous volume with data, for example while it roamed.

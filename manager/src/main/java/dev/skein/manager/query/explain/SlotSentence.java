@@ -29,9 +29,7 @@ record SlotSentence(ClusterState state, Service service, ServiceRevisions revisi
 
   /// Whether a task runs, on a node that is up, and has not failed its health check.
   static boolean isWell(Task task, ClusterState state) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
-        && !Lineage.isLost(task, state)
-        && !isUnhealthy(task);
+    return TaskStates.isRunning(task) && !Lineage.isLost(task, state) && !isUnhealthy(task);
   }
 
   private static boolean isUnhealthy(Task task) {

@@ -1,10 +1,10 @@
 package dev.skein.manager.query.explain;
 
 import dev.skein.manager.fact.BackupStates;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.manager.plan.volume.DrainPlanner;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeJob;
@@ -143,7 +143,7 @@ public final class VolumeProblems {
             .map(this::stopped);
     var drains =
         state.nodes().values().stream()
-            .filter(node -> node.getSpec().getMoveVolumes() && !Lineage.isDown(node))
+            .filter(node -> node.getSpec().getMoveVolumes() && !NodeStates.isDown(node))
             .flatMap(this::unmoved);
     return Stream.concat(jobs.limit(SHOWN_MAX), drains.limit(SHOWN_MAX)).toList();
   }

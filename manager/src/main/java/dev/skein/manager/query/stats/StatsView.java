@@ -2,6 +2,7 @@ package dev.skein.manager.query.stats;
 
 import dev.skein.manager.fact.Slot;
 import dev.skein.manager.sight.Sight;
+import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeStats;
@@ -12,7 +13,6 @@ import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.StatsResponse;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSample;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStats;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
@@ -74,7 +74,7 @@ public final class StatsView {
             .setCapacity(node.getDescription().getResources());
     for (var task : state.tasksOfNode(node.getId())) {
       sample.setRunningTasks(
-          sample.getRunningTasks() + (isRunning(task) && sight.sees(task) ? 1 : 0));
+          sample.getRunningTasks() + (TaskStates.isRunning(task) && sight.sees(task) ? 1 : 0));
     }
     var stats = fresh.get(node.getId());
     if (stats != null) {
@@ -89,7 +89,7 @@ public final class StatsView {
             .setServiceId(service.getId())
             .setName(service.getSpec().getName());
     for (var task : state.tasksOfService(service.getId())) {
-      if (isRunning(task)) {
+      if (TaskStates.isRunning(task)) {
         sample.setRunningTasks(sample.getRunningTasks() + 1);
         var usage = tasks.get(task.getId());
         if (usage != null) {
@@ -107,7 +107,7 @@ public final class StatsView {
   }
 
   private void add(Task task) {
-    if (!isRunning(task) || !sight.sees(task)) {
+    if (!TaskStates.isRunning(task) || !sight.sees(task)) {
       return;
     }
     var service = state.service(task.getServiceId());
@@ -130,12 +130,7 @@ public final class StatsView {
   }
 
   private static Resources capacity(Service service, Task task, Node node) {
-    var revision = Revisions.find(service, task.getSpecVersion());
-    var limits =
-        (revision == null ? Revisions.current(service) : revision)
-            .getTask()
-            .getResources()
-            .getLimits();
+    var limits = Revisions.template(service, task.getSpecVersion()).getResources().getLimits();
     var capacity = node.getDescription().getResources().toBuilder();
     if (limits.getNanoCpus() > 0) {
       capacity.setNanoCpus(limits.getNanoCpus());
@@ -144,10 +139,6 @@ public final class StatsView {
       capacity.setMemoryBytes(limits.getMemoryBytes());
     }
     return capacity.build();
-  }
-
-  private static boolean isRunning(Task task) {
-    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
   }
 
   /// A service's traffic, summed over the meshes of all nodes; null when none reports any.

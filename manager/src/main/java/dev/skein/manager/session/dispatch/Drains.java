@@ -2,11 +2,10 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.NetworkFeed;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Revisions;
 import java.time.Duration;
@@ -49,7 +48,7 @@ final class Drains {
     this.networks = networks;
     this.release = release;
     state.nodes().values().stream()
-        .filter(node -> node.getStatus().getState() != NodeState.NODE_STATE_DOWN)
+        .filter(node -> !NodeStates.isDown(node))
         .map(Node::getId)
         .forEach(nodes::add);
     begin(state, now);
@@ -93,7 +92,7 @@ final class Drains {
     if (TaskStates.wantsToRun(task)) {
       return;
     }
-    if (task.getStatus().getState() != TaskState.TASK_STATE_RUNNING) {
+    if (!TaskStates.isRunning(task)) {
       end(task.getId());
     } else if (!drains.containsKey(task.getId())
         && (mesh.contains(state, task) || task.getAttachmentsCount() > 0)) {
@@ -108,8 +107,7 @@ final class Drains {
   }
 
   private static Duration stopGrace(ClusterState state, Task task) {
-    var service = state.service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    var revision = Revisions.of(state, task);
     return revision == null
         ? Defaults.STOP_GRACE_PERIOD
         : Defaults.stopGracePeriod(revision.getTask());

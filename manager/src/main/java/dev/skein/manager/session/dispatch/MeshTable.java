@@ -7,6 +7,7 @@ import dev.skein.manager.fact.RouteUses;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.ApiToken;
 import dev.skein.model.Defaults;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Ports;
 import dev.skein.model.Routes;
 import dev.skein.model.TaskStates;
@@ -17,13 +18,11 @@ import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -102,7 +101,7 @@ final class MeshTable {
   }
 
   private static boolean isVisible(@Nullable Task task) {
-    return task != null && task.getStatus().getState() == TaskState.TASK_STATE_RUNNING;
+    return task != null && TaskStates.isRunning(task);
   }
 
   /// Whether the task's node has given it up and is stopping it.
@@ -112,9 +111,7 @@ final class MeshTable {
 
   /// The node's address; empty when it is down or removed.
   private static String reach(@Nullable Node node) {
-    return node == null || node.getStatus().getState() == NodeState.NODE_STATE_DOWN
-        ? ""
-        : node.getStatus().getAddr();
+    return node == null || NodeStates.isDown(node) ? "" : node.getStatus().getAddr();
   }
 
   private void refresh(ClusterState state) {

@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.PeerClaims;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -108,7 +109,7 @@ final class Presence {
     }
     var entry = new Entry();
     entries.put(node.getId(), entry);
-    if (node.getStatus().getState() == NodeState.NODE_STATE_DOWN) {
+    if (NodeStates.isDown(node)) {
       entry.state = NodeState.NODE_STATE_DOWN;
       return;
     }

@@ -1,11 +1,11 @@
 package dev.skein.manager.session.log;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.dispatch.DispatchListener;
+import dev.skein.manager.session.feed.Assignment;
 import dev.skein.manager.sight.Sight;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Principals;
-import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.LogUnsubscription;
@@ -16,7 +16,6 @@ import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -145,7 +144,7 @@ public final class LogBroker implements DispatchListener {
       Leadership current, ClusterState now, LogCall call, Iterable<Task> tasks, boolean later) {
     var byNode = new TreeMap<String, List<Task>>();
     for (var task : tasks) {
-      if (call.wants(task) && hasLogs(task) && call.ask(task)) {
+      if (call.wants(task) && Assignment.isAssigned(task) && call.ask(task)) {
         byNode.computeIfAbsent(task.getNodeId(), ignored -> new ArrayList<>()).add(task);
       }
     }
@@ -196,16 +195,11 @@ public final class LogBroker implements DispatchListener {
     }
     // A follower gets them when the node returns, which after a change of leader is at once.
     call.askAgain(logs);
-    if (!call.resumes() || !call.mayGrow(now) || Lineage.isDown(node)) {
+    if (!call.resumes() || !call.mayGrow(now) || NodeStates.isDown(node)) {
       call.client.warn(
           "node %s is not connected: the logs of %s are missing"
               .formatted(nodeName(now, logs.nodeId), tasks));
     }
-  }
-
-  private static boolean hasLogs(Task task) {
-    return !task.getNodeId().isEmpty()
-        && !TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_ASSIGNED);
   }
 
   private static String count(int tasks) {
@@ -335,13 +329,13 @@ public final class LogBroker implements DispatchListener {
         for (var change : commit.changes()) {
           if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, _, var after)
               && after != null
-              && hasLogs(after)) {
+              && Assignment.isAssigned(after)) {
             appeared.computeIfAbsent(after.getServiceId(), id -> new ArrayList<>()).add(after);
           } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
               && before != null
               && after != null
-              && Lineage.isDown(after)
-              && !Lineage.isDown(before)) {
+              && NodeStates.isDown(after)
+              && !NodeStates.isDown(before)) {
             // A resumed call has waited for this node without a warning.
             for (var task : commit.after().tasksOfNode(after.getId())) {
               appeared.computeIfAbsent(task.getServiceId(), id -> new ArrayList<>()).add(task);

@@ -1,11 +1,11 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.Migrations;
 import dev.skein.manager.fact.NetworkCatalog;
 import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
 import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkPeer;
@@ -190,7 +190,9 @@ public final class NetworkFeed {
 
   private static boolean changesPeers(@Nullable Node before, @Nullable Node after) {
     return !Objects.equals(NetworkMembers.peer(before), NetworkMembers.peer(after))
-        || (before != null && after != null && Lineage.isDown(before) != Lineage.isDown(after));
+        || (before != null
+            && after != null
+            && NodeStates.isDown(before) != NodeStates.isDown(after));
   }
 
   private void refreshPeers() {

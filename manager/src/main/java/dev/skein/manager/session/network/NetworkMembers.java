@@ -7,6 +7,7 @@ import dev.skein.manager.fact.Stacks;
 import dev.skein.manager.fact.TaskTemplates;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.Networks;
+import dev.skein.model.NodeStates;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkAttachment;
@@ -90,7 +91,7 @@ public final class NetworkMembers {
               NetworkEndpoint.newBuilder()
                   .setId(container.getRequest().getContainerId())
                   .addAllNames(container.getRequest().getNamesList())
-                  .setReady(!Lineage.isDown(node));
+                  .setReady(!NodeStates.isDown(node));
           add(members, endpoint, node, container.getAttachment());
         }
       }
@@ -104,7 +105,7 @@ public final class NetworkMembers {
 
   private static NetworkEndpoint.Builder endpoint(ClusterState state, Task task, Node node) {
     var status = task.getStatus();
-    var isWanted = TaskStates.wantsToRun(task) && !Lineage.isDown(node);
+    var isWanted = TaskStates.wantsToRun(task) && !NodeStates.isDown(node);
     var service = Objects.requireNonNull(state.service(task.getServiceId()));
     var mayServe = isWanted && status.getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY;
     var endpoint =

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.network;
 
-import dev.skein.manager.fact.Lineage;
 import dev.skein.model.Features;
+import dev.skein.model.NodeStates;
 import dev.skein.model.NumericAddress;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Feature;
@@ -66,8 +66,8 @@ public final class PeerClaims {
     if (rival.getId().equals(node.getId()) || NetworkMembers.peer(rival) == null) {
       return false;
     }
-    if (Lineage.isDown(node) != Lineage.isDown(rival)) {
-      return Lineage.isDown(node);
+    if (NodeStates.isDown(node) != NodeStates.isDown(rival)) {
+      return NodeStates.isDown(node);
     }
     return !keepsTimes(state) || !since(node).isBefore(since(rival));
   }

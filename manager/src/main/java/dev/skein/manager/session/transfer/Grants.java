@@ -39,8 +39,7 @@ final class Grants {
   }
 
   private Stream<String> images(Task task) {
-    var service = state.service(task.getServiceId());
-    var revision = service == null ? null : Revisions.find(service, task.getSpecVersion());
+    var revision = Revisions.of(state, task);
     return revision == null ? Stream.empty() : TaskImages.of(revision.getTask()).stream();
   }
 

@@ -3,6 +3,7 @@ package dev.skein.manager.session.transfer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.model.ImageName;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Announcement;
@@ -14,7 +15,6 @@ import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ImageHolder;
 import dev.skein.proto.v1.LocateRequest;
 import dev.skein.proto.v1.Location;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Peer;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -157,7 +157,7 @@ public final class TransferDirectory {
                     .setName(node.getDescription().getHostname())
                     .setAddr(node.getStatus().getAddr())
                     .setPort(ports.getOrDefault(node.getId(), 0))
-                    .setDown(node.getStatus().getState() == NodeState.NODE_STATE_DOWN)
+                    .setDown(NodeStates.isDown(node))
                     .build());
   }
 }

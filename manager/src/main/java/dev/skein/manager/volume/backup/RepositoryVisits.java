@@ -6,10 +6,10 @@ import dev.skein.manager.fact.RepositoryAccesses;
 import dev.skein.manager.plan.volume.VolumeTargets;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions;
+import dev.skein.model.NodeStates;
 import dev.skein.model.RepositoryPlace;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.SnapshotList;
 import dev.skein.proto.v1.VolumeAnswer;
@@ -35,7 +35,7 @@ record RepositoryVisits(VolumeQuestions questions, String self) {
   List<Node> nodes(ClusterState state) throws Rejection {
     var ready =
         state.nodes().values().stream()
-            .filter(node -> node.getStatus().getState() == NodeState.NODE_STATE_READY)
+            .filter(NodeStates::isReady)
             .sorted(Comparator.comparing(node -> !node.getId().equals(self)))
             .toList();
     var able =

@@ -5,7 +5,6 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.fact.BackupStates;
 import dev.skein.manager.fact.ClaimHolders;
-import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.fact.NodeNames;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.fact.VolumeJobs;
@@ -14,6 +13,7 @@ import dev.skein.manager.query.Lookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.volume.VolumeQuestions.Inventories;
 import dev.skein.model.Mounts;
+import dev.skein.model.NodeStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestoreVolumeRequest;
@@ -115,7 +115,7 @@ final class RestorePlan {
   private static List<VolumeGroup> lostGroups(ClusterState state, RestoreVolumeRequest request)
       throws Rejection {
     var ref = request.getLostNode();
-    var lost = ClaimHolders.of(state).stream().filter(Lineage::isDown).toList();
+    var lost = ClaimHolders.of(state).stream().filter(NodeStates::isDown).toList();
     if (!ref.isEmpty()) {
       // A new machine may have the name of the one that it replaces.
       lost =
@@ -123,7 +123,7 @@ final class RestorePlan {
               .filter(it -> it.getId().equals(ref) || NodeNames.of(it).equalsIgnoreCase(ref))
               .toList();
       lost = lost.isEmpty() ? List.of(Lookup.node(state, ref)) : lost;
-      if (!Lineage.isDown(lost.getFirst())) {
+      if (!NodeStates.isDown(lost.getFirst())) {
         throw precondition(
             "node %s is not down: use \"skein volume move\" while it works, or \"skein node rm"
                 + " --force\" first if it is gone",
@@ -176,7 +176,7 @@ final class RestorePlan {
                     invalid("the snapshot's replicas are on several nodes: choose one with --to"));
     var names = List.of(request.getName());
     var source = state.node(home.nodeId());
-    if (source == null || Lineage.isDown(source)) {
+    if (source == null || NodeStates.isDown(source)) {
       if (source != null && !request.getOverwrite()) {
         throw precondition(
             "node %s has volume %s, and is down. If it is lost, run \"skein volume restore --lost"
@@ -368,7 +368,7 @@ final class RestorePlan {
         "no node can take volume %s (%s)",
         String.join(", ", group.volumes()),
         state.nodes().values().stream()
-            .filter(node -> !Lineage.isDown(node))
+            .filter(node -> !NodeStates.isDown(node))
             .limit(REASONS_MAX)
             .map(
                 node ->

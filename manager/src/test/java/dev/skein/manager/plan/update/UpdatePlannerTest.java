@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.model.Defaults;
+import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.GlobalMode;
@@ -193,7 +194,7 @@ class UpdatePlannerTest {
     world.fail(world.slot("web", 1)).passWorking(MONITOR.plusSeconds(1));
     assertThat(world.slot("web", 1))
         .matches(task -> task.getRestarts() == 1)
-        .matches(RollingSlots::isRunning);
+        .matches(TaskStates::isRunning);
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
   }
 

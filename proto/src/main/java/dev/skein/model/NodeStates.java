@@ -1,0 +1,23 @@
+package dev.skein.model;
+
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeState;
+
+/// Tests a node's state, which the leader observes, and its availability, which users set.
+public final class NodeStates {
+  private NodeStates() {}
+
+  public static boolean isReady(Node node) {
+    return node.getStatus().getState() == NodeState.NODE_STATE_READY;
+  }
+
+  /// Whether the leader has given the node up. A disconnected node is neither ready nor down.
+  public static boolean isDown(Node node) {
+    return node.getStatus().getState() == NodeState.NODE_STATE_DOWN;
+  }
+
+  public static boolean isActive(Node node) {
+    return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
+  }
+}

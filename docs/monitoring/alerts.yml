@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; see ../monitoring.md.
+# Alert rules for Prometheus; see ../guides/monitoring.md.
 # Rules about the whole swarm drop the label `instance`, so that a new leader does not restart them.
 groups:
   - name: skein-nodes

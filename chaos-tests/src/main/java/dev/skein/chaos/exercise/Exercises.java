@@ -17,7 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/// Reads exercises from YAML; docs/exercises.md describes the format.
+/// Reads exercises from YAML; docs/guides/exercises.md describes the format.
 public final class Exercises {
   /// The built-in exercises, in the recommended order.
   public static final List<String> NAMES =

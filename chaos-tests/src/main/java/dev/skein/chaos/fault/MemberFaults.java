@@ -28,7 +28,7 @@ final class MemberFaults {
             "A node is drained, and active again",
             "Its tasks stop here and run elsewhere, where another node may have them. Clients of a"
                 + " published service lose no request, if its replicas say goodbye"
-                + " (docs/draining.md).",
+                + " (docs/guides/graceful-shutdown.md).",
             MemberFaults::drain),
         new Fault(
             "lead",

@@ -98,7 +98,7 @@ class ScoreTest {
 
   @Test
   void theManualListsEachExerciseWithItsNeeds() throws Exception {
-    var manual = Files.readString(Launcher.script().resolveSibling("docs/exercises.md"));
+    var manual = Files.readString(Launcher.script().resolveSibling("docs/guides/exercises.md"));
     for (var exercise : Exercises.all()) {
       assertThat(manual)
           .contains(

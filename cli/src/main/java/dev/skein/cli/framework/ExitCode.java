@@ -1,7 +1,7 @@
 package dev.skein.cli.framework;
 
-/// The program's exit codes, as listed in `docs/cli.md`. `skein whoami` may end with any other
-/// code.
+/// The program's exit codes, as listed in `docs/reference/cli.md`. `skein whoami` may end with any
+/// other code.
 public final class ExitCode {
   /// The command succeeded.
   public static final int SUCCESS = 0;

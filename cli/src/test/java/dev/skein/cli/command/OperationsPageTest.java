@@ -20,7 +20,7 @@ class OperationsPageTest {
   void everyCommandOnThePageIsValid() throws IOException {
     var lines =
         COMMAND
-            .matcher(Files.readString(Path.of("../docs/operations.md")))
+            .matcher(Files.readString(Path.of("../docs/guides/operations.md")))
             .results()
             .map(match -> match.group(1))
             .toList();

@@ -33,13 +33,23 @@ class LinksTest {
   @Test
   void everyLinkInTheInstalledPackageLeadsSomewhere(@TempDir Path installed) throws Exception {
     Command.run(List.of(checkout + "/dist/documents", installed.toString()), Map.of()).ok();
-    assertThat(installed.resolve("docs/tutorial.md")).exists();
+    assertThat(installed.resolve("docs/start/tutorial.md")).exists();
     assertThat(brokenLinks(installed)).as("links to what dist/documents leaves out").isEmpty();
   }
 
   @Test
   void everyPageThatASourceNamesExists() throws IOException {
     assertThat(brokenMentions(checkout)).isEmpty();
+  }
+
+  @Test
+  void theIndexListsEveryPageOfTheManual() throws IOException {
+    var docs = checkout.resolve("docs");
+    var index = docs.resolve("README.md");
+    var pages = files(docs).stream().filter(file -> isPage(file) && !file.equals(index));
+    assertThat(pages.map(page -> docs.relativize(page).toString()))
+        .isNotEmpty()
+        .isSubsetOf(Page.read(index).relativeLinks());
   }
 
   @Test
@@ -90,7 +100,11 @@ class LinksTest {
   private static List<String> brokenMentions(Path root) throws IOException {
     var broken = new ArrayList<String>();
     for (var file : files(root)) {
-      var mentions = MENTION.matcher(isPage(file) ? "" : Files.readString(file, ISO_8859_1));
+      // A release's patch names the pages of that release's commit.
+      if (isPage(file) || file.endsWith("corrected.patch")) {
+        continue;
+      }
+      var mentions = MENTION.matcher(Files.readString(file, ISO_8859_1));
       while (mentions.find()) {
         if (!leadsSomewhere(root, root.resolve("README.md"), mentions.group())) {
           broken.add(root.relativize(file) + ": " + mentions.group());

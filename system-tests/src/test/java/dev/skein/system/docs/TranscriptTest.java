@@ -15,7 +15,7 @@ class TranscriptTest {
 
   @Test
   void theTutorialHasNoCodeThatItsStoryWouldOverlook() throws IOException {
-    assertThat(Transcript.read(Checkout.root().resolve("docs/tutorial.md"))).isNotEmpty();
+    assertThat(Transcript.read(Checkout.root().resolve("docs/start/tutorial.md"))).isNotEmpty();
   }
 
   @Test

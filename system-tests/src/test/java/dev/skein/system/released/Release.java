@@ -63,7 +63,7 @@ public record Release(Path directory) {
     assertThat(lost)
         .withFailMessage(
             "%s of release %s: these entries are gone or have changed (see"
-                + " docs/compatibility.md):\n"
+                + " docs/reference/compatibility.md):\n"
                 + "  %s",
             what, this, String.join("\n  ", lost))
         .isEmpty();

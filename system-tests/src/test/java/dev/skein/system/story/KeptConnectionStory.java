@@ -19,7 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /// Clients that keep their connections lose none when replicas are
-/// taken away on purpose (docs/draining.md). The tests are consecutive steps on one cluster.
+/// taken away on purpose (docs/guides/graceful-shutdown.md). The tests are consecutive steps on one
+/// cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class KeptConnectionStory {
 

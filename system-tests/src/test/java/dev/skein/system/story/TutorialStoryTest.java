@@ -15,7 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/// A reader follows docs/tutorial.md, and sees what the page shows. Needs root.
+/// A reader follows docs/start/tutorial.md, and sees what the page shows. Needs root.
 @NeedsRoot
 @ReleaseOnly(cheaper = "RecoveryStoryTest, VolumeStoryTest and BackupStoryTest")
 class TutorialStoryTest {
@@ -50,14 +50,14 @@ class TutorialStoryTest {
 
   @Test
   void everyCommandPrintsWhatThePageShows() throws Exception {
-    var steps = Transcript.read(Checkout.root().resolve("docs/tutorial.md"));
+    var steps = Transcript.read(Checkout.root().resolve("docs/start/tutorial.md"));
     assertThat(steps).isNotEmpty();
     for (var step : steps) {
       try {
         follow(step);
       } catch (AssertionError e) {
         System.err.println(machines.logs());
-        throw new AssertionError("docs/tutorial.md, " + step + "\n" + e.getMessage(), e);
+        throw new AssertionError("docs/start/tutorial.md, " + step + "\n" + e.getMessage(), e);
       }
     }
   }

@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Every key of the specification has the treatment that docs/compose-keys.md gives it.
+/// Every key of the specification has the treatment that docs/reference/compose-keys.md gives it.
 class ComposeKeysTest {
   private static final String SERVICE = "services.*.";
 
@@ -226,7 +226,7 @@ class ComposeKeysTest {
   private static Map<String, String> documented() throws IOException {
     var treatments = new TreeMap<String, String>();
     var prefix = "";
-    for (var line : Files.readAllLines(Path.of("../docs/compose-keys.md"))) {
+    for (var line : Files.readAllLines(Path.of("../docs/reference/compose-keys.md"))) {
       if (line.startsWith("## ")) {
         prefix = line.equals("## Keys of a service") ? SERVICE : "";
       }
@@ -348,7 +348,7 @@ class ComposeKeysTest {
 
   @Test
   void theExampleOfThePageIsValid() throws IOException {
-    var page = Files.readString(Path.of("../docs/compose-keys.md"));
+    var page = Files.readString(Path.of("../docs/reference/compose-keys.md"));
     var converted = Converted.of(directory, page.split("```(yaml)?", -1)[1]);
     assertThat(converted.spec("web").getAutoscale().getTargetCpu()).isEqualTo(70);
     assertThat(converted.spec("backup").getMode().hasReplicatedJob()).isTrue();

@@ -15,7 +15,13 @@ import java.util.zip.CRC32;
 /// row     long key, 12 chars averages; except in the finest tier also char steps, 12 chars peaks
 /// ```
 ///
-/// @param rank from 1; of two records of a step, all managers keep that of the higher rank
+/// Numbers are big-endian, and `start` is in seconds since 1970. A key is the first eight bytes of
+/// the SHA-256 of the object's id. The first eight values follow the order of the API's lists. The
+/// last four are the CPUs, memory, disk traffic and network traffic of one replica; for a node they
+/// are its CPUs and memory without its tasks, and its whole traffic. NaN is a gap.
+///
+/// @param rank from 1; of two records of a step, all managers keep that of the higher rank. A
+///     longer step's rank is the sum of its parts' ranks.
 record StepRecord(Tier tier, long start, int rank, ByteBuffer bytes) {
   static final int FORMAT = 2;
   private static final int HEADER_BYTES = 24;

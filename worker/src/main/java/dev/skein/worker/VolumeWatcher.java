@@ -1,6 +1,7 @@
 package dev.skein.worker;
 
 import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.Backoff;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeVolumeNames;
@@ -25,7 +26,8 @@ final class VolumeWatcher implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeWatcher.class);
 
   /// A task writes its first data soon after its start, so the pause after a change begins short.
-  private static final Duration PAUSE_MIN = Duration.ofMillis(250);
+  private static final Backoff PAUSE =
+      new Backoff(Duration.ofMillis(250), WorkerNode.DESCRIBE_PERIOD);
 
   private final ContainerRuntime containers;
   private final Semaphore changes = new Semaphore(0);
@@ -65,7 +67,7 @@ final class VolumeWatcher implements AutoCloseable {
   }
 
   private void watch(Agent agent, Runnable changed) {
-    var pause = PAUSE_MIN.toMillis();
+    var pause = PAUSE.first();
     try {
       while (!closed) {
         changes.drainPermits();
@@ -74,11 +76,11 @@ final class VolumeWatcher implements AutoCloseable {
           changed.run();
         }
         // Many tasks that start together cost one count.
-        LockSupport.parkNanos(PAUSE_MIN.toNanos());
+        LockSupport.parkNanos(PAUSE.first().toNanos());
         pause =
-            changes.tryAcquire(pause, TimeUnit.MILLISECONDS)
-                ? PAUSE_MIN.toMillis()
-                : Math.min(2 * pause, WorkerNode.DESCRIBE_PERIOD.toMillis());
+            changes.tryAcquire(pause.toMillis(), TimeUnit.MILLISECONDS)
+                ? PAUSE.first()
+                : PAUSE.next(pause);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

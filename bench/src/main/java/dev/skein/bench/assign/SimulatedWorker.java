@@ -1,9 +1,9 @@
 package dev.skein.bench.assign;
 
-import dev.skein.cli.framework.RealTime;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.RealTime;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.overlay.AttachRequest;

@@ -6,8 +6,9 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -100,7 +101,7 @@ public final class DashboardBench {
       var sockets = List.of(empty.leader().socket(), large.manager.socket());
       var script = new ProcessBuilder("node", "bench/dashboard/page.mjs", LargeCluster.service(0));
       sockets.forEach(socket -> script.command().add(socket.toString()));
-      if (script.inheritIO().start().waitFor() != 0) {
+      if (!Subprocess.of(script.inheritIO().start()).await().succeeded()) {
         throw new IOException("the browser's part failed; it needs Node.js and Chromium");
       }
     }

@@ -1,7 +1,7 @@
 package dev.skein.bench.dashboard;
 
-import dev.skein.cli.framework.RealTime;
 import dev.skein.model.Measure;
+import dev.skein.model.RealTime;
 import dev.skein.model.Sha256;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -7,7 +7,7 @@ import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.DispatcherMessage;

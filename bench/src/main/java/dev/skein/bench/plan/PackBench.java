@@ -2,7 +2,6 @@ package dev.skein.bench.plan;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.dashboard.FullHistory;
-import dev.skein.cli.framework.RealTime;
 import dev.skein.host.file.FileTree;
 import dev.skein.manager.fact.VolumeGroup;
 import dev.skein.manager.plan.Demand;
@@ -10,6 +9,7 @@ import dev.skein.manager.plan.pack.UsagePlan;
 import dev.skein.manager.usage.DemandReader;
 import dev.skein.manager.usage.UsageStore;
 import dev.skein.model.Features;
+import dev.skein.model.RealTime;
 import dev.skein.proto.v1.ConsolidationQuery;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;

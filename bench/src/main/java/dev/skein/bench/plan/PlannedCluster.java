@@ -1,9 +1,9 @@
 package dev.skein.bench.plan;
 
 import com.sun.management.OperatingSystemMXBean;
-import dev.skein.cli.framework.RealTime;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
+import dev.skein.model.RealTime;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;

@@ -6,7 +6,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.ProcessService;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 

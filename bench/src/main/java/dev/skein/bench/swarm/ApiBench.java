@@ -9,7 +9,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;

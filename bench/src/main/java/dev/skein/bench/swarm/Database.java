@@ -3,7 +3,7 @@ package dev.skein.bench.swarm;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import dev.skein.worker.sandbox.Postgres;
 import java.io.IOException;
 import java.nio.file.Files;

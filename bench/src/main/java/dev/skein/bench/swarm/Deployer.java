@@ -3,7 +3,7 @@ package dev.skein.bench.swarm;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
 import dev.skein.cli.dev.SystemCommand;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,13 +1,15 @@
 package dev.skein.chaos.exercise;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.JsonParseException;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
@@ -226,8 +228,6 @@ public final class Attempt {
 
   /// Replaces a file atomically: readers see either the old or the new one.
   private void write(String name, String text) throws IOException {
-    var temporary = directory.resolve(name + ".new");
-    Files.writeString(temporary, text);
-    Files.move(temporary, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.write(directory.resolve(name), ".new", text.getBytes(UTF_8));
   }
 }

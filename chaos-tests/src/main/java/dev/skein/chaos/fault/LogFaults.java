@@ -2,6 +2,7 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.Disk;
 import dev.skein.chaos.lab.LabNode;
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -93,7 +94,7 @@ final class LogFaults {
     // Make the copy atomically: it is restored even if this process dies now.
     var half = node.beside("kept.tmp");
     Files.copy(file, half, StandardCopyOption.REPLACE_EXISTING);
-    Files.move(half, kept, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.rename(half, kept);
     try (var access = new RandomAccessFile(file.toFile(), "rw")) {
       damage.to(access, Disk.used(access), site);
     }

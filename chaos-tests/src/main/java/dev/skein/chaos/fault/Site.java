@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
 import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import dev.skein.node.directory.DaemonProcess;
 import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;

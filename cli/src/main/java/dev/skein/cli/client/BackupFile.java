@@ -1,13 +1,13 @@
 package dev.skein.cli.client;
 
 import com.google.gson.JsonObject;
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Base64;
 import java.util.Objects;
@@ -48,7 +48,7 @@ public final class BackupFile {
           Channels.newOutputStream(out));
       out.force(true);
       JsonObject info = new BackupFile(temporary).inspect(client, passphrase);
-      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.rename(temporary, file);
       directory.force(true);
       return info;
     } finally {

@@ -1,13 +1,13 @@
 package dev.skein.cli.client;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.model.AtomicFile;
 import dev.skein.model.TextFile;
 import dev.skein.model.UserText;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -162,14 +162,6 @@ public final class ContextStore {
   }
 
   private static void write(Path file, byte[] content) throws IOException {
-    // Only its owner can read a temporary file.
-    Path whole =
-        Files.createTempFile(
-            Files.createDirectories(file.resolveSibling(".").normalize()), ".", ".new");
-    try {
-      Files.move(Files.write(whole, content), file, StandardCopyOption.ATOMIC_MOVE);
-    } finally {
-      Files.deleteIfExists(whole);
-    }
+    AtomicFile.writePrivate(file, ".", content);
   }
 }

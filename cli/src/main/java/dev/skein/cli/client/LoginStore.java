@@ -3,6 +3,8 @@ package dev.skein.cli.client;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.cli.format.Json;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.AtomicFile;
 import dev.skein.model.ImageName;
 import dev.skein.model.RegistryAuths;
 import dev.skein.model.TextFile;
@@ -11,7 +13,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
@@ -114,15 +115,8 @@ public final class LoginStore {
 
   private void save() throws IOException {
     Path target = Files.exists(file) ? file.toRealPath() : file;
-    Path directory = Files.createDirectories(target.resolveSibling(".").normalize());
-    // Only its owner can read a temporary file.
-    Path whole = Files.createTempFile(directory, "config", ".json");
-    try {
-      Files.writeString(whole, Json.writeIndented(config) + "\n");
-      Files.move(whole, target, StandardCopyOption.ATOMIC_MOVE);
-    } finally {
-      Files.deleteIfExists(whole);
-    }
+    String text = Json.writeIndented(config) + "\n";
+    AtomicFile.writePrivate(target, "config", text.getBytes(StandardCharsets.UTF_8));
   }
 
   private static String key(String host) {
@@ -140,14 +134,9 @@ public final class LoginStore {
     String program = "docker-credential-" + helper(host);
     Process process =
         new ProcessBuilder(program, action).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    try (var in = process.getOutputStream()) {
-      in.write(input.getBytes(StandardCharsets.UTF_8));
-    }
-    String answer;
-    try (var out = process.getInputStream()) {
-      answer = new String(out.readNBytes(ANSWER_BYTES_MAX), StandardCharsets.UTF_8);
-    }
-    if (process.onExit().join().exitValue() == 0) {
+    var result = Subprocess.of(process).input(input).outputLimit(ANSWER_BYTES_MAX).await();
+    String answer = result.output();
+    if (result.succeeded()) {
       return answer;
     }
     if (answer.contains("credentials not found")) {

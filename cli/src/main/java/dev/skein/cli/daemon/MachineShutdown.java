@@ -1,15 +1,16 @@
 package dev.skein.cli.daemon;
 
 import dev.skein.cli.framework.Interrupts;
+import dev.skein.host.process.Subprocess;
 import dev.skein.node.Daemon;
 import java.io.IOException;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 
 /// Tells a shutdown of the machine from a stop of the daemon alone. Both send SIGTERM, so systemd
 /// is asked, which works with any unit.
 final class MachineShutdown {
 
-  private static final long ANSWER_SECONDS = 20;
+  private static final Duration ANSWER_LIMIT = Duration.ofSeconds(20);
 
   private MachineShutdown() {}
 
@@ -28,21 +29,13 @@ final class MachineShutdown {
     }
   }
 
-  private static boolean isUnderWay() throws IOException, InterruptedException {
-    Process process;
+  private static boolean isUnderWay() throws InterruptedException {
     try {
-      process =
-          new ProcessBuilder("systemctl", "is-system-running")
-              .redirectError(ProcessBuilder.Redirect.DISCARD)
-              .start();
+      var process = new ProcessBuilder("systemctl", "is-system-running").start();
+      var result = Subprocess.of(process).await(ANSWER_LIMIT);
+      return !result.timedOut() && result.firstLine("").equals("stopping");
     } catch (IOException noSystemd) {
       return false;
-    }
-    try (var answer = process.inputReader()) {
-      return process.waitFor(ANSWER_SECONDS, TimeUnit.SECONDS)
-          && "stopping".equals(answer.readLine());
-    } finally {
-      process.destroyForcibly();
     }
   }
 }

@@ -2,7 +2,7 @@ package dev.skein.cli.dev;
 
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.framework.RealTime;
+import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

@@ -1,10 +1,12 @@
 package dev.skein.cli.dev;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -38,7 +40,6 @@ public final class ProcessStamp {
 
   /// Replaces the file atomically, as others may read it at any moment.
   static void write(Path file, ProcessHandle process) throws IOException {
-    var whole = Files.writeString(file.resolveSibling(file.getFileName() + ".new"), of(process));
-    Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.write(file, ".new", of(process).getBytes(UTF_8));
   }
 }

@@ -7,9 +7,10 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.Relay.Place;
 import dev.skein.cli.dev.Relay.Targets;
-import dev.skein.cli.framework.RealTime;
 import dev.skein.host.net.Namespace;
+import dev.skein.model.AtomicFile;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.RealTime;
 import dev.skein.model.Routes;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.PortConfig;
@@ -21,7 +22,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -253,8 +253,7 @@ final class PublishedPorts {
     }
     rows.sort(null);
     if (!rows.equals(shown) || !Files.exists(table())) {
-      var whole = Files.write(table().resolveSibling("ports.new"), rows);
-      Files.move(whole, table(), StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.rename(Files.write(table().resolveSibling("ports.new"), rows), table());
       shown = rows;
     }
   }

@@ -7,6 +7,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Login;
 import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
+import dev.skein.model.RealTime;
 import dev.skein.model.UserText;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -13,6 +13,7 @@ import dev.skein.host.oci.ImageArchive;
 import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.host.oci.Spool;
+import dev.skein.model.AtomicFile;
 import dev.skein.model.ImageName;
 import dev.skein.proto.v1.VersionInfo;
 import java.io.FileDescriptor;
@@ -20,7 +21,6 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -197,7 +197,7 @@ public final class ImageTransfers {
         var partial =
             workspace.directoryIn(target.resolveSibling("").toRealPath()).resolve("archive");
         write(archive, partial);
-        Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(partial, target);
       }
     }
   }

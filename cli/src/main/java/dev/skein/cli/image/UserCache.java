@@ -1,10 +1,10 @@
 package dev.skein.cli.image;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
@@ -70,7 +70,7 @@ record UserCache(Map<String, String> environment, Instant now) {
         }
       }
       var next = Files.write(Files.createTempFile(directory, Workspace.PREFIX, ""), lines);
-      Files.move(next, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.rename(next, directory.resolve(name));
     } catch (IOException _) {
       // The next command takes longer.
     }

@@ -1,5 +1,6 @@
 package dev.skein.api.http;
 
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -8,7 +9,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
@@ -93,8 +93,7 @@ final class SocketFile implements AutoCloseable {
     Files.setPosixFilePermissions(
         bindPath(), PosixFilePermissions.fromString(root ? "rw-rw----" : "rw-------"));
     inode = Files.getAttribute(bindPath(), "unix:ino");
-    Files.move(
-        bindPath(), path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    AtomicFile.rename(bindPath(), path);
     Files.delete(staging);
   }
 

@@ -8,6 +8,7 @@ import dev.skein.api.http.Responder;
 import dev.skein.api.login.Authenticator;
 import dev.skein.api.login.Sessions;
 import dev.skein.model.NumericAddress;
+import dev.skein.model.RealTime;
 import dev.skein.proto.v1.TokenKind;
 import dev.skein.state.Kinds;
 import io.netty.util.NetUtil;

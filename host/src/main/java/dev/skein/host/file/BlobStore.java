@@ -4,6 +4,8 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.skein.model.AtomicFile;
+import dev.skein.model.DurableFile;
 import dev.skein.model.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,7 +15,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
@@ -218,7 +219,7 @@ public final class BlobStore {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-      sync(directory.resolve(".."));
+      DurableFile.sync(directory.resolve(".."));
     }
   }
 
@@ -297,9 +298,9 @@ public final class BlobStore {
       }
       channel.truncate(offset).force(true);
       synchronized (USES) {
-        Files.move(path, file(digest), StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(path, file(digest));
       }
-      sync(directory);
+      DurableFile.sync(directory);
     }
 
     @Override
@@ -321,9 +322,9 @@ public final class BlobStore {
       create();
       var source = new BlobStore(other);
       for (var digest : source.list()) {
-        Files.move(source.file(digest), file(digest), StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(source.file(digest), file(digest));
       }
-      sync(directory);
+      DurableFile.sync(directory);
       FileTree.delete(other);
     }
   }
@@ -382,11 +383,5 @@ public final class BlobStore {
 
   private static String text(MessageDigest hash) {
     return ALGORITHM + HexFormat.of().formatHex(hash.digest());
-  }
-
-  private static void sync(Path directory) throws IOException {
-    try (var channel = FileChannel.open(directory, READ)) {
-      channel.force(true);
-    }
   }
 }

@@ -1,16 +1,11 @@
 package dev.skein.host.file;
 
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
-import java.util.Set;
 import java.util.zip.CRC32C;
 
 /// A small file that detects damage: a header with format, length and checksum, then the content.
@@ -20,16 +15,12 @@ public final class CheckedFile {
   /// Larger files are not written and not read.
   public static final int BYTES_MAX = 64 << 20;
 
-  /// Task environments may hold secrets.
-  private static final Set<PosixFilePermission> OWNER_ONLY =
-      PosixFilePermissions.fromString("rw-------");
-
   private static final int MAGIC = 0x534b4a31;
   private static final int HEADER = 4 + 4 + 8;
 
   private CheckedFile() {}
 
-  /// Replaces the file. Sets aside anything else in its place.
+  /// Replaces the file, with the mode 0600. Sets aside anything else in its place.
   ///
   /// @param durable whether the file must survive a power failure, and not only the daemon's death
   public static void write(Path file, byte[] content, boolean durable) throws IOException {
@@ -38,29 +29,12 @@ public final class CheckedFile {
           "%s would have %d bytes; the limit is %d".formatted(file, content.length, BYTES_MAX));
     }
     var buffer = ByteBuffer.allocate(HEADER + content.length);
-    buffer.putInt(MAGIC).putInt(content.length).putLong(checksum(content)).put(content).flip();
+    buffer.putInt(MAGIC).putInt(content.length).putLong(checksum(content)).put(content);
     var fresh = file.resolveSibling(file.getFileName() + ".new");
     SetAside.unlessFile(file);
     // An interrupted write may have left this file.
     FileTree.delete(fresh);
-    try (var channel =
-        FileChannel.open(
-            fresh,
-            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(OWNER_ONLY))) {
-      while (buffer.hasRemaining()) {
-        channel.write(buffer);
-      }
-      if (durable) {
-        channel.force(true);
-      }
-    }
-    Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-    if (durable) {
-      try (var directory = FileChannel.open(file.toAbsolutePath().getParent())) {
-        directory.force(true);
-      }
-    }
+    DurableFile.write(file, fresh, buffer.array(), durable);
   }
 
   /// Reads the file.

@@ -1,10 +1,10 @@
 package dev.skein.host.file;
 
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
 import org.slf4j.Logger;
@@ -29,7 +29,7 @@ public final class SetAside {
     var aside = path.resolveSibling(path.getFileName() + SUFFIX);
     try {
       FileTree.delete(aside);
-      Files.move(path, aside, StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.rename(path, aside);
       LOG.warn("{} is damaged: {}. It is kept as {}", path, damage, aside.getFileName());
     } catch (IOException e) {
       LOG.warn("{} is damaged: {}. It can't be set aside: {}", path, damage, e.toString());

@@ -2,17 +2,18 @@ package dev.skein.host.log;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.host.process.Subprocess;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 
 /// Reads the end of a daemon's log, including earlier runs. Calls block.
 public final class DaemonLog {
   private static final int BYTES_MAX = 1 << 20;
   private static final int JOURNAL_LINES = 5000;
-  private static final int JOURNAL_SECONDS = 5;
+  private static final Duration JOURNAL_LIMIT = Duration.ofSeconds(5);
 
   private DaemonLog() {}
 
@@ -39,19 +40,17 @@ public final class DaemonLog {
                 "--reverse",
                 "--output=cat",
                 "--lines=" + JOURNAL_LINES)
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
             .start();
-    CompletableFuture.delayedExecutor(JOURNAL_SECONDS, TimeUnit.SECONDS)
-        .execute(process::destroyForcibly);
-    try (var in = process.getInputStream()) {
-      var text = new String(in.readNBytes(BYTES_MAX - 1), UTF_8);
+    try {
+      var text = Subprocess.of(process).outputLimit(BYTES_MAX - 1).await(JOURNAL_LIMIT).output();
       var lines = text.substring(0, text.lastIndexOf('\n') + 1).lines().toList();
       if (lines.isEmpty()) {
         throw new IOException("the journal shows no lines of the unit skein");
       }
       return String.join("\n", lines.reversed()) + "\n";
-    } finally {
-      process.destroyForcibly();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("journalctl was interrupted");
     }
   }
 }

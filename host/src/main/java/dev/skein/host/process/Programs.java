@@ -1,7 +1,5 @@
 package dev.skein.host.process;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -9,12 +7,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /// Finds and runs the system's programs, without a shell. Thread-safe.
@@ -22,9 +14,7 @@ public final class Programs {
 
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-  /// Reading a pipe blocks a platform thread even when a virtual thread does it.
-  private static final ExecutorService PIPES =
-      Executors.newCachedThreadPool(Thread.ofPlatform().name("pipe-", 0).daemon().factory());
+  private static final int COMPLAINT_BYTES_MAX = 64 << 10;
 
   private Programs() {}
 
@@ -46,44 +36,45 @@ public final class Programs {
     return find(name).orElseThrow(() -> new IOException(name + " is not installed")).toString();
   }
 
-  /// Runs a command to its end and returns its output.
+  /// Runs a command in the C locale for a minute at most, and returns its output.
   ///
   /// @param name what errors call the program
   public static String run(String name, List<String> command, String input) throws IOException {
     var builder = new ProcessBuilder(OomScore.OWN.unprotected(command));
     builder.environment().put("LC_ALL", "C");
-    var process = builder.start();
     try {
-      var output = text(process.getInputStream()::readAllBytes);
-      var errors = text(process.getErrorStream()::readAllBytes);
-      var written = PIPES.submit(() -> write(process, input));
-      if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
+      var result = Subprocess.of(builder.start()).input(input).await(PATIENCE);
+      if (result.timedOut()) {
         throw new IOException("%s did not end within %d s".formatted(name, PATIENCE.toSeconds()));
       }
-      if (process.exitValue() != 0) {
+      if (!result.succeeded()) {
         throw new IOException(
-            name + ": " + String.join("; ", errors.get().lines().limit(2).toList()));
+            name + ": " + String.join("; ", result.errors().lines().limit(2).toList()));
       }
-      written.get();
-      return output.get();
-    } catch (ExecutionException e) {
-      throw new IOException(name + ": " + e.getMessage(), e);
+      if (result.inputFailure() != null) {
+        throw new IOException(name + ": " + result.inputFailure(), result.inputFailure());
+      }
+      return result.output();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException(name + " was interrupted");
-    } finally {
-      process.destroyForcibly();
     }
   }
 
-  private static Future<String> text(Callable<byte[]> read) {
-    return PIPES.submit(() -> new String(read.call(), UTF_8));
+  /// Runs a command at ordinary priority and without a time limit, for work that takes as long as a
+  /// volume is large. An interrupt does not stop the command.
+  ///
+  /// @param failure begins the exception's message; the program's first line follows
+  public static void runToEnd(String failure, List<String> command) throws IOException {
+    runToEnd(failure, new ProcessBuilder(command));
   }
 
-  private static Process write(Process process, String input) throws IOException {
-    try (var pipe = process.getOutputStream()) {
-      pipe.write(input.getBytes(UTF_8));
+  /// Runs a prepared process as [#runToEnd(String, List)] does.
+  public static void runToEnd(String failure, ProcessBuilder program) throws IOException {
+    var process = Priority.start(program.redirectErrorStream(true));
+    var result = Subprocess.of(process).outputLimit(COMPLAINT_BYTES_MAX).await();
+    if (!result.succeeded()) {
+      throw new IOException(failure + ": " + result.firstLine("no answer"));
     }
-    return process;
   }
 }

@@ -1,7 +1,9 @@
 package dev.skein.ingress.balance;
 
 import dev.skein.ingress.Endpoint;
+import dev.skein.model.Backoff;
 import java.net.InetAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -26,10 +28,9 @@ import org.jspecify.annotations.Nullable;
 /// Thread-safe by its own monitor, held for short computations only. Event loops share a pool: the
 /// lock is almost never contended, and a rotation for each loop would not be exact.
 public final class EndpointPool {
-  private static final long AVOID_FIRST_NANOS = 100_000_000;
-  private static final int AVOID_DOUBLINGS_MAX = 20;
+  private static final Duration AVOID_FIRST = Duration.ofMillis(100);
 
-  private final long avoidMaxNanos;
+  private final Backoff avoidance;
   private final Map<String, Replica> byTask = new HashMap<>();
 
   /// The earlier addresses of tasks that have migrated, while they have sessions.
@@ -44,7 +45,7 @@ public final class EndpointPool {
   /// @param firstTurn where the rotation starts; differs between nodes, so that they don't all
   ///     start at the same replica
   public EndpointPool(long avoidMaxNanos, int firstTurn) {
-    this.avoidMaxNanos = avoidMaxNanos;
+    this.avoidance = new Backoff(AVOID_FIRST, Duration.ofNanos(avoidMaxNanos));
     this.cursor = firstTurn & Integer.MAX_VALUE;
   }
 
@@ -77,9 +78,7 @@ public final class EndpointPool {
 
   /// Skips the replica for a while.
   public synchronized void failed(Replica replica, long nowNanos) {
-    int doublings = Math.min(replica.failures, AVOID_DOUBLINGS_MAX);
-    replica.failures++;
-    replica.avoidUntilNanos = nowNanos + Math.min(AVOID_FIRST_NANOS << doublings, avoidMaxNanos);
+    replica.avoidUntilNanos = nowNanos + avoidance.delay(replica.failures++).toNanos();
   }
 
   /// Resets the replica's failures after an answer.

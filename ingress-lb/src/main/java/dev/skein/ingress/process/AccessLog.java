@@ -1,13 +1,12 @@
 package dev.skein.ingress.process;
 
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,7 +58,7 @@ final class AccessLog {
     }
     try {
       if (file.toFile().length() >= bytesMax) {
-        Files.move(file, Path.of(file + ".1"), ATOMIC_MOVE);
+        AtomicFile.rename(file, Path.of(file + ".1"));
       }
       // One write, so that another proxy's lines don't end up within these.
       try (var out = FileChannel.open(file, CREATE, APPEND)) {

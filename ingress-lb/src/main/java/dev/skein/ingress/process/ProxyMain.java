@@ -3,6 +3,7 @@ package dev.skein.ingress.process;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
+import dev.skein.model.RealTime;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyReport;

@@ -9,6 +9,7 @@ import dev.skein.ingress.balance.RateLimit;
 import dev.skein.ingress.balance.TaskLoads;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
+import dev.skein.model.Backoff;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;
@@ -31,8 +32,7 @@ import org.slf4j.LoggerFactory;
 abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPort {
   private static final Logger log = LoggerFactory.getLogger(PortListener.class);
   private static final long WARN_NANOS_MIN = 1_000_000_000;
-  private static final long BIND_RETRY_FIRST_NANOS = 200_000_000;
-  private static final long BIND_RETRY_MAX_NANOS = 10_000_000_000L;
+  private static final Backoff BIND_RETRY = Backoff.ofMillis(200, 10_000);
 
   private static final long ADDRESS_CHECK_SECONDS = 2;
 
@@ -53,7 +53,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   // Confined to the loop's thread.
   private final RateLimit rate = new RateLimit();
   private boolean bound;
-  private long retryNanos = BIND_RETRY_FIRST_NANOS;
+  private int retries;
   private @Nullable Future<?> retry;
 
   PortListener(PublishedPort port, MeshConfig config, MeshLoop loop, DescriptorBudget descriptors) {
@@ -241,7 +241,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
       }
       bound = true;
       failure = null;
-      retryNanos = BIND_RETRY_FIRST_NANOS;
+      retries = 0;
     } catch (IOException | RuntimeException e) {
       failure =
           "port %s cannot be bound: %s; %s (it is tried again)"
@@ -274,8 +274,9 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   }
 
   private void retryLater() {
-    retry = loop.io.schedule(this::attempt, retryNanos, TimeUnit.NANOSECONDS);
-    retryNanos = Math.min(retryNanos * 2, BIND_RETRY_MAX_NANOS);
+    retry =
+        loop.io.schedule(
+            this::attempt, BIND_RETRY.delay(retries++).toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private void cancelRetry() {

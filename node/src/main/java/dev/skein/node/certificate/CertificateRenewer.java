@@ -1,5 +1,6 @@
 package dev.skein.node.certificate;
 
+import dev.skein.model.Backoff;
 import dev.skein.node.identity.Enrolment;
 import dev.skein.node.identity.Identity;
 import dev.skein.node.identity.IdentityStore;
@@ -28,15 +29,14 @@ public final class CertificateRenewer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);
   private static final double EARLIEST = 0.5;
   private static final double LATEST = 0.8;
-  private static final Duration RETRY_MIN = Duration.ofMillis(500);
-  private static final Duration RETRY_MAX = Duration.ofMinutes(1);
+  private static final Backoff RETRY = Backoff.ofMillis(500, 60_000);
 
   /// Longest pause between attempts while the certificate is invalid: the node can't work without
   /// it.
   private static final Duration RETRY_URGENT = Duration.ofSeconds(5);
 
   /// A manager issues its own certificate when the present one expires within this time.
-  private static final Duration MARGIN = RETRY_MAX.multipliedBy(5);
+  private static final Duration MARGIN = RETRY.max().multipliedBy(5);
 
   /// Each renewal warns of the root's expiry from this long before it.
   private static final Duration ROOT_NOTICE = Duration.ofDays(2 * 365);
@@ -116,13 +116,11 @@ public final class CertificateRenewer implements AutoCloseable {
   }
 
   private void renewUntilDone() throws InterruptedException {
-    var pause = RETRY_MIN;
-    while (!renew()) {
+    for (var pause = RETRY.first(); !renew(); pause = RETRY.next(pause)) {
       var urgent = isOutOfDate() && pause.compareTo(RETRY_URGENT) > 0;
       if (!pause(urgent ? RETRY_URGENT : pause)) {
         return;
       }
-      pause = pause.multipliedBy(2).compareTo(RETRY_MAX) < 0 ? pause.multipliedBy(2) : RETRY_MAX;
     }
   }
 

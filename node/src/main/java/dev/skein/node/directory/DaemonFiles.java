@@ -2,13 +2,13 @@ package dev.skein.node.directory;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.host.file.FileTree;
+import dev.skein.model.DurableFile;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterMachine;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ratis.StoredState;
-import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
@@ -135,7 +135,7 @@ public final class DaemonFiles {
   public void dropDaemonId() throws IOException {
     FileTree.delete(worker());
     Files.deleteIfExists(daemonId());
-    DurableFile.syncDirectory(root);
+    DurableFile.sync(root);
   }
 
   /// This node's membership; empty outside a swarm.
@@ -208,7 +208,7 @@ public final class DaemonFiles {
     }
     forgetRaft();
     Files.deleteIfExists(record());
-    DurableFile.syncDirectory(root);
+    DurableFile.sync(root);
   }
 
   /// Deletes the replicated state and the history of a node that is not a manager.
@@ -216,6 +216,6 @@ public final class DaemonFiles {
     StoredState.forget(raft());
     FileTree.delete(usage());
     Files.deleteIfExists(keys());
-    DurableFile.syncDirectory(root);
+    DurableFile.sync(root);
   }
 }

@@ -1,9 +1,9 @@
 package dev.skein.node.identity;
 
 import dev.skein.manager.member.ca.Pem;
+import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.seal.BoringSsl;
-import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.UnlockKey;
@@ -102,7 +102,7 @@ public final class IdentityStore {
   private void keep(UnlockKey key, WrappingKey wrapping) throws IOException {
     opened = new Opened(key, wrapping);
     if (Files.deleteIfExists(wrappingFile)) {
-      DurableFile.syncDirectory(file.resolveSibling("."));
+      DurableFile.sync(file.resolveSibling("."));
     }
   }
 

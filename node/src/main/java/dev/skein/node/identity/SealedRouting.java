@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import dev.skein.state.seal.KeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;

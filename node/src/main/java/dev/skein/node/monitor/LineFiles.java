@@ -1,6 +1,6 @@
 package dev.skein.node.monitor;
 
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -14,18 +14,17 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.process.Priority;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.DurableFile;
 import dev.skein.model.Release;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;
 import dev.skein.proto.v1.UpgradeOrder;
 import dev.skein.proto.v1.UpgradeReport;
-import dev.skein.state.seal.DurableFile;
 import io.grpc.Channel;
 import io.grpc.StatusException;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -217,17 +216,14 @@ public final class Installer {
     }
   }
 
-  private void run(String verb) throws IOException, InterruptedException {
+  private void run(String verb) throws IOException {
     var script = script(verb).redirectErrorStream(true);
     script.command().addAll(1, List.of("timeout", SCRIPT_MINUTES + "m"));
-    var process = Priority.start(script);
-    try (var output = process.getInputStream()) {
-      var said = new String(output.readNBytes(OUTPUT_BYTES_MAX), StandardCharsets.UTF_8).strip();
-      output.transferTo(OutputStream.nullOutputStream());
-      if (process.waitFor() != 0) {
-        throw new IOException(
-            said.isEmpty() ? SCRIPT + " " + verb + " failed" : said.replaceAll("\n+", "; "));
-      }
+    var result = Subprocess.of(Priority.start(script)).outputLimit(OUTPUT_BYTES_MAX).await();
+    if (!result.succeeded()) {
+      var said = result.output().strip();
+      throw new IOException(
+          said.isEmpty() ? SCRIPT + " " + verb + " failed" : said.replaceAll("\n+", "; "));
     }
   }
 

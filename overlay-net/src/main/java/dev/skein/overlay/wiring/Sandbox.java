@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NftChains;
+import dev.skein.model.AtomicFile;
 import dev.skein.overlay.dhcp.DhcpServer;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.Upstream;
@@ -14,7 +15,6 @@ import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -119,9 +119,7 @@ public final class Sandbox {
 
   /// Replaces a file in one step.
   static void store(Path file, Message content) throws IOException {
-    var next =
-        Files.write(file.resolveSibling(file.getFileName() + ".next"), content.toByteArray());
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.write(file, ".next", content.toByteArray());
   }
 
   /// Makes names and virtual IPs follow the table, until [#stopServing]. Thread-safe.

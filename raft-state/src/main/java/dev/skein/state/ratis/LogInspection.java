@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -142,7 +142,7 @@ final class LogInspection {
         for (Segment later : segments.subList(i + 1, segments.size())) {
           Files.delete(later.file);
         }
-        DurableFile.syncDirectory(directory.current());
+        DurableFile.sync(directory.current());
         break;
       }
     }

@@ -1,7 +1,7 @@
 package dev.skein.state.ratis;
 
+import dev.skein.model.DurableFile;
 import dev.skein.state.MachineSnapshot;
-import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 

@@ -1,8 +1,8 @@
 package dev.skein.state.ratis;
 
+import dev.skein.model.DurableFile;
 import dev.skein.state.MachineSnapshot;
 import dev.skein.state.ReplicatedMachine;
-import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.SealException;
 import dev.skein.state.seal.SealedInputStream;
 import dev.skein.state.seal.SealedOutputStream;
@@ -16,7 +16,6 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -123,8 +122,7 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
       }
       MD5Hash digest = MD5FileUtil.computeMd5ForFile(temporary.toFile());
       MD5FileUtil.saveMD5File(target.toFile(), digest);
-      Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
-      DurableFile.syncDirectory(target.resolveSibling("."));
+      DurableFile.rename(temporary, target);
       return digest;
     } catch (IOException | RuntimeException | Error e) {
       // Drop the partial snapshot; the one before it stays.

@@ -1,13 +1,10 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
@@ -45,9 +42,7 @@ final class SnapshotTakeover {
     }
     try (Stream<Path> all = Files.walk(received)) {
       for (Path each : all.toList()) {
-        try (FileChannel channel = FileChannel.open(each, StandardOpenOption.READ)) {
-          channel.force(true);
-        }
+        DurableFile.sync(each);
       }
     } catch (UncheckedIOException e) {
       throw e.getCause();
@@ -57,8 +52,8 @@ final class SnapshotTakeover {
   /// Makes the renames durable before the receipt is sent: first the snapshot directory, then the
   /// purged log and the received configuration, which rely on it.
   void syncReceipt() throws IOException {
-    DurableFile.syncDirectory(group);
-    DurableFile.syncDirectory(current);
+    DurableFile.sync(group);
+    DurableFile.sync(current);
     receipts.incrementAndGet();
   }
 
@@ -94,8 +89,7 @@ final class SnapshotTakeover {
         latest = index > SnapshotFiles.latest(latest).getIndex() ? each : latest;
       }
       LOG.warn("a takeover of the leader's snapshot was interrupted; {} is put back", latest);
-      Files.move(latest, snapshots, StandardCopyOption.ATOMIC_MOVE);
-      DurableFile.syncDirectory(group);
+      DurableFile.rename(latest, snapshots);
     }
     for (Path left : former) {
       FileUtils.deleteFully(left);

@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

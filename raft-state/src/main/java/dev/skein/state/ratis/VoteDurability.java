@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.state.seal.DurableFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.ClosedByInterruptException;
@@ -67,7 +67,7 @@ final class VoteDurability implements AutoCloseable {
       // Read first: a later write may not be durable yet.
       Path metadata = directory.resolve(StateDirectory.METADATA);
       Ballot ballot = Files.exists(metadata) ? Ballot.read(metadata) : Ballot.NONE;
-      DurableFile.syncDirectory(directory);
+      DurableFile.sync(directory);
       mark.ballot(ballot);
       syncs.incrementAndGet();
     } catch (ClosedByInterruptException e) {

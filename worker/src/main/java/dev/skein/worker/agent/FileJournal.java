@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import com.google.protobuf.Message;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.SetAside;
+import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
@@ -10,7 +11,6 @@ import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,9 +65,7 @@ public final class FileJournal implements Journal {
   /// Deletes the managers' addresses from a journal that is not open.
   public static void forgetManagers(Path directory) throws IOException {
     if (Files.isDirectory(directory) && Files.deleteIfExists(directory.resolve(MANAGERS))) {
-      try (var channel = FileChannel.open(directory)) {
-        channel.force(true);
-      }
+      DurableFile.sync(directory);
     }
   }
 

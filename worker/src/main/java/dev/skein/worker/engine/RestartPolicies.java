@@ -2,6 +2,7 @@ package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.RunOptions.require;
 
+import dev.skein.model.Backoff;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HostConfig;
 import java.time.Duration;
@@ -9,8 +10,7 @@ import java.util.Set;
 
 /// When a one-off container starts again, by Docker's rules. Pure.
 final class RestartPolicies {
-  private static final Duration FIRST_DELAY = Duration.ofMillis(100);
-  private static final Duration DELAY_MAX = Duration.ofMinutes(1);
+  private static final Backoff DELAY = Backoff.ofMillis(100, 60_000);
 
   /// After a run of this length the delays begin anew.
   private static final Duration STEADY = Duration.ofSeconds(10);
@@ -55,10 +55,6 @@ final class RestartPolicies {
   ///
   /// @param last the pause before the run that has ended; zero if there was none
   static Duration delay(Duration last, Duration run) {
-    if (last.isZero() || run.compareTo(STEADY) >= 0) {
-      return FIRST_DELAY;
-    }
-    var twice = last.multipliedBy(2);
-    return twice.compareTo(DELAY_MAX) < 0 ? twice : DELAY_MAX;
+    return run.compareTo(STEADY) >= 0 ? DELAY.first() : DELAY.next(last);
   }
 }

@@ -1,14 +1,16 @@
 package dev.skein.worker.runtime;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.SetAside;
 import dev.skein.host.process.ProcessId;
+import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
@@ -208,9 +210,8 @@ public record TaskDirectory(Path path) {
 
   /// Records the exit atomically.
   public void noteExit(int code, boolean outOfMemory) throws IOException {
-    var next = path.resolve("exit.next");
-    Files.writeString(next, "exited " + code + (outOfMemory ? " oom" : "") + "\n");
-    Files.move(next, exit(), StandardCopyOption.ATOMIC_MOVE);
+    var line = "exited " + code + (outOfMemory ? " oom" : "") + "\n";
+    AtomicFile.write(exit(), ".next", line.getBytes(UTF_8));
   }
 
   /// When the exit code was written.

@@ -1,8 +1,8 @@
 package dev.skein.worker.site;
 
 import dev.skein.host.process.Priority;
+import dev.skein.host.process.Subprocess;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -104,15 +103,11 @@ final class VolumeSizes implements AutoCloseable {
       throws IOException, InterruptedException, TimeoutException {
     var command = new ProcessBuilder("du", "-s", "-x", "-D", unit, data.toString());
     var process = Priority.start(command.redirectError(ProcessBuilder.Redirect.DISCARD));
-    try {
-      if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new TimeoutException();
-      }
-      var line = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      return line.isEmpty() ? -1 : Long.parseLong(line.split("\t", 2)[0]);
-    } finally {
-      process.destroyForcibly();
+    var result = Subprocess.of(process).await(limit);
+    if (result.timedOut()) {
+      throw new TimeoutException();
     }
+    return result.output().isEmpty() ? -1 : Long.parseLong(result.output().split("\t", 2)[0]);
   }
 
   @Override

@@ -2,11 +2,12 @@ package dev.skein.worker.volume;
 
 import dev.skein.host.file.ConfinedPaths;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
+import dev.skein.model.AtomicFile;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 
 /// Gives an empty volume the files, owner and mode that the image has at the mount's target.
@@ -46,7 +47,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
       }
       VolumeCensus.markFilled(data);
       if (alone) {
-        Files.move(next, data, StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(next, data);
         return;
       }
       // Others have mounted this very directory.
@@ -95,7 +96,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch) {
         return false;
       }
       // Unlike the JDK, cp keeps hard links, holes and all extended attributes.
-      Tools.run(
+      Programs.runToEnd(
           "cannot copy the image's " + target + " into its volume (volume-nocopy skips that)",
           List.of("cp", "-aT", from.toString(), to.toString()));
       return true;

@@ -1,6 +1,7 @@
 package dev.skein.worker.volume;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.process.Programs;
 import dev.skein.model.Mounts;
 import dev.skein.model.Times;
 import dev.skein.model.Vms;
@@ -90,7 +91,7 @@ public final class DiscardedDisks {
     } catch (AtomicMoveNotSupportedException otherFileSystem) {
       var part = copy.resolve("part");
       disk.erase(part);
-      Tools.run(
+      Programs.runToEnd(
           "cannot keep the disk of task " + taskId,
           List.of("cp", "-aT", "--preserve=xattr", files.toString(), part.toString()));
       disk.syncTree(part);

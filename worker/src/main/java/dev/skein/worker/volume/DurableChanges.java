@@ -2,11 +2,12 @@ package dev.skein.worker.volume;
 
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
+import dev.skein.model.AtomicFile;
+import dev.skein.model.DurableFile;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Objects;
 
@@ -26,7 +27,7 @@ class DurableChanges {
   }
 
   void rename(Path from, Path to) throws IOException {
-    Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.rename(from, to);
     sync(parent(to));
     sync(parent(from));
   }
@@ -34,14 +35,13 @@ class DurableChanges {
   /// Deletes a tree of any depth.
   void erase(Path tree) throws IOException {
     FileTree.requireNoMount(tree);
-    Tools.run("cannot delete " + tree, List.of("rm", "-rf", "--one-file-system", tree.toString()));
+    Programs.runToEnd(
+        "cannot delete " + tree, List.of("rm", "-rf", "--one-file-system", tree.toString()));
   }
 
   /// A step that finds its work done calls this too: the daemon may have died before it.
   void sync(Path directory) throws IOException {
-    try (var channel = FileChannel.open(directory)) {
-      channel.force(true);
-    }
+    DurableFile.sync(directory);
   }
 
   /// Writes all files below a directory to the disk, with the rest of their file system.

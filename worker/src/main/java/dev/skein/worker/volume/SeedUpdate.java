@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.SeedAction.SEED_ACTION_SKIP;
 
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PinnedFile;
+import dev.skein.host.process.Programs;
 import dev.skein.model.SeedManifests;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.SeedAction;
@@ -188,6 +189,7 @@ record SeedUpdate(VolumeStore store, Volume volume, SeedTree tree, SeedRecord re
   }
 
   private static void sync(Path place) throws IOException {
-    Tools.run("cannot write a volume's files", List.of("sync", "--file-system", place.toString()));
+    Programs.runToEnd(
+        "cannot write a volume's files", List.of("sync", "--file-system", place.toString()));
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.worker.volume;
 
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +38,7 @@ public final class StagedMounts implements AutoCloseable {
     // Open to root only.
     stages.add(Files.createTempDirectory(BASE, prefix));
     var point = Files.createDirectory(point(stages.getLast()));
-    Tools.run("cannot mount " + source, source.mounting(point));
+    Programs.runToEnd("cannot mount " + source, source.mounting(point));
     var options = new ArrayList<>(List.of("bind", "private"));
     source.options().stream().filter(KEPT_FLAGS::contains).forEach(options::add);
     return new FileSystemSource("bind", point.toString(), options);
@@ -57,7 +58,7 @@ public final class StagedMounts implements AutoCloseable {
   private static void remove(Path stage) {
     var point = point(stage);
     try {
-      Tools.run("cannot unmount", List.of("umount", "-ncil", point.toString()));
+      Programs.runToEnd("cannot unmount", List.of("umount", "-ncil", point.toString()));
     } catch (IOException e) {
       LOG.debug("{} was probably never mounted", point, e);
     }

@@ -3,7 +3,9 @@ package dev.skein.worker.volume;
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
+import dev.skein.host.process.Programs;
 import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.AtomicFile;
 import dev.skein.model.Mounts;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
@@ -15,7 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -174,7 +175,8 @@ public final class VolumeStore {
           guard.filling.remove(name);
           var data = Path.of(make(description(name)).getMountpoint());
           guard.created(name);
-          return Files.move(content, data, StandardCopyOption.ATOMIC_MOVE);
+          AtomicFile.rename(content, data);
+          return data;
         });
   }
 
@@ -393,7 +395,7 @@ public final class VolumeStore {
     // First, or a new volume of this name would seem to have lost its files if this breaks off.
     Files.deleteIfExists(directory.resolve(SeedRecord.FILE));
     // Unlike the JDK, rm copes with any depth.
-    Tools.run(
+    Programs.runToEnd(
         "cannot remove volume " + directory.getFileName(),
         List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
     FileTree.delete(directory);

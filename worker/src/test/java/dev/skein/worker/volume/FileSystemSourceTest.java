@@ -3,6 +3,7 @@ package dev.skein.worker.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -92,7 +93,7 @@ class FileSystemSourceTest {
     prefix.add(trace.toString());
     mounting.command().addAll(0, prefix);
 
-    assertThatThrownBy(() -> Tools.run("cannot mount", mounting))
+    assertThatThrownBy(() -> Programs.runToEnd("cannot mount", mounting))
         .hasMessageStartingWith("cannot mount: No such file or directory");
     assertThat(Files.readString(trace))
         .contains(

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.CreateVolumeRequest;
@@ -422,7 +423,7 @@ class VolumeShelfTest {
     try {
       assertThatThrownBy(() -> shelf.check(MOVE)).hasMessageContaining("a mount at " + point);
     } finally {
-      Tools.run("cannot unmount", List.of("umount", "--lazy", point));
+      Programs.runToEnd("cannot unmount", List.of("umount", "--lazy", point));
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ class VolumeStoreTest {
       assertThatThrownBy(() -> store.removeUnlessUsed("db")).hasMessageContaining("unmount");
       assertThat(file).hasContent("kept");
     } finally {
-      Tools.run("cannot unmount", List.of("umount", "--lazy", point));
+      Programs.runToEnd("cannot unmount", List.of("umount", "--lazy", point));
     }
     assertThat(store.removeUnlessUsed("db")).isEmpty();
     assertThat(store.names()).isEmpty();

@@ -1,6 +1,7 @@
 package dev.skein.manager.duty.acme;
 
 import dev.skein.manager.duty.acme.AcmeServer.Hint;
+import dev.skein.model.Backoff;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateOrder;
 import dev.skein.proto.v1.IssuedCertificate;
@@ -28,13 +29,15 @@ final class Pauses {
   private static final int HOURLY_CHECKS = 24;
   private static final Duration HOUR = Duration.ofHours(1);
   private static final Duration LONGEST = Duration.ofHours(6);
+  private static final Backoff QUICK = new Backoff(Duration.ofSeconds(1), Duration.ofMinutes(5));
+  private static final Backoff SLOW = new Backoff(Duration.ofSeconds(30), LONGEST);
 
   private Pauses() {}
 
   /// @param order with the failure counted
   static Instant afterFailure(AcmeFailure failure, CertificateOrder order, Instant now) {
-    var quick = doubled(Duration.ofSeconds(1), order.getFailures(), Duration.ofMinutes(5));
-    var slow = doubled(Duration.ofSeconds(30), order.getFailures(), LONGEST);
+    var quick = QUICK.delay(order.getFailures() - 1);
+    var slow = SLOW.delay(order.getFailures() - 1);
     var pause =
         switch (failure.kind) {
           case INVALID -> afterChecks(order.getFailedChecks());
@@ -51,11 +54,6 @@ final class Pauses {
       return AFTER_CHECKS.get(failed - 1);
     }
     return failed < HOURLY_CHECKS ? HOUR : LONGEST;
-  }
-
-  private static Duration doubled(Duration first, int failures, Duration most) {
-    var pause = first.multipliedBy(1L << Math.min(failures - 1, 20));
-    return pause.compareTo(most) < 0 ? pause : most;
   }
 
   /// When to look again at an order that has not changed `since`.

@@ -1,16 +1,15 @@
 package dev.skein.manager.duty.backup;
 
+import dev.skein.model.DurableFile;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.Backup;
-import dev.skein.state.seal.DurableFile;
 import dev.skein.state.seal.Passphrase;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -56,11 +55,11 @@ public final class BackupDirectory {
       backup.write(out, passphrase, random);
       channel.force(true);
       var _ = Backup.verify(Channels.newInputStream(channel), passphrase);
-      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+      DurableFile.rename(temporary, file);
     } finally {
       Files.deleteIfExists(temporary);
     }
-    DurableFile.syncDirectory(directory);
+
     return file;
   }
 

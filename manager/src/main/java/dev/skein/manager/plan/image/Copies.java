@@ -8,6 +8,7 @@ import static dev.skein.state.StoredImages.COPIES;
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.fact.Lineage;
 import dev.skein.manager.plan.Wait;
+import dev.skein.model.Backoff;
 import dev.skein.model.ImageName;
 import dev.skein.model.TaskStates;
 import dev.skein.model.Times;
@@ -43,7 +44,7 @@ final class Copies {
   /// Doubles with each failure of a node.
   static final Duration PAUSE = Duration.ofSeconds(5);
 
-  private static final int DOUBLINGS_MAX = 7;
+  private static final Backoff RETRY = new Backoff(PAUSE, PAUSE.multipliedBy(128));
 
   /// With so many holders on record, only those that have failed are asked again.
   private static final int HOLDERS_MAX = 32;
@@ -152,9 +153,9 @@ final class Copies {
   }
 
   private boolean mayTryAgain(ImageHolder holder) {
-    var doublings = Math.clamp(holder.getFailures() - 1L, 0, DOUBLINGS_MAX);
+
     return holder.getState() == HOLDER_STATE_FAILED
-        && isOver(holder.getSince(), PAUSE.multipliedBy(1L << doublings));
+        && isOver(holder.getSince(), RETRY.delay(holder.getFailures() - 1));
   }
 
   private long bytesToFetch(Image image, Node node) {

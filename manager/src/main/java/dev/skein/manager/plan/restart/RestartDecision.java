@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.restart;
 
+import dev.skein.model.Backoff;
 import dev.skein.model.Defaults;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.RestartCondition;
@@ -76,14 +77,8 @@ public sealed interface RestartDecision {
       return delay;
     }
     var longest = Times.duration(policy.getMaxDelay());
-    var doublings = streak;
-    if (delay.isZero()) {
-      delay = BACKOFF_FIRST;
-      doublings--;
-    }
-    for (var left = doublings; left > 0 && delay.compareTo(longest) < 0; left--) {
-      delay = delay.multipliedBy(2);
-    }
-    return delay.compareTo(longest) < 0 ? delay : longest;
+    return delay.isZero()
+        ? new Backoff(BACKOFF_FIRST, longest).delay(streak - 1)
+        : new Backoff(delay, longest).delay(streak);
   }
 }

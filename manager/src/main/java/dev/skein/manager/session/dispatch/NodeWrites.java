@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.Backoff;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
@@ -31,10 +32,10 @@ final class NodeWrites {
   static final int BYTES_PER_SET = Limits.BYTES_PER_SET / 2;
 
   /// Pause before a retry when the log was unavailable or rejected a single node. For that node it
-  /// doubles each time, up to [#RETRY_AFTER_MAX].
+  /// doubles each time.
   static final Duration RETRY_AFTER = Duration.ofMillis(50);
 
-  static final Duration RETRY_AFTER_MAX = Duration.ofSeconds(10);
+  private static final Backoff RETRY = new Backoff(RETRY_AFTER, Duration.ofSeconds(10));
 
   private final Map<String, Write> writes = new HashMap<>();
   private final Set<String> dirty = new LinkedHashSet<>();
@@ -166,13 +167,8 @@ final class NodeWrites {
     if (ids.size() > 1) {
       return null;
     }
-    write.notBefore = now.plus(pause(write.rejections++));
+    write.notBefore = now.plus(RETRY.delay(write.rejections++));
     return new Rejected(id, outcome, write.rejections);
-  }
-
-  private static Duration pause(int rejections) {
-    var pause = RETRY_AFTER.multipliedBy(1L << Math.min(rejections, Byte.SIZE));
-    return pause.compareTo(RETRY_AFTER_MAX) < 0 ? pause : RETRY_AFTER_MAX;
   }
 
   /// The time of the next retry, or null.

@@ -1,5 +1,6 @@
 package dev.skein.worker.agent.session;
 
+import dev.skein.model.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -116,12 +117,7 @@ public final class ManagerFinder {
       return Duration.ZERO;
     }
     // The first tries are quick; then the pauses double up to the slowest.
-    var doublings = Math.clamp(failures - QUICK_TRIES, 0, 10);
-    var longest = QUICK.multipliedBy(1L << doublings);
-    if (longest.compareTo(SLOWEST) > 0) {
-      longest = SLOWEST;
-    }
-    var half = longest.toNanos() / 2;
+    var half = new Backoff(QUICK, SLOWEST).delay(failures - QUICK_TRIES).toNanos() / 2;
     return Duration.ofNanos(half + random.nextLong(half + 1));
   }
 }

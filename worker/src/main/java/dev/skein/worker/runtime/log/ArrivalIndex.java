@@ -1,12 +1,12 @@
 package dev.skein.worker.runtime.log;
 
 import dev.skein.host.file.SetAside;
+import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 
@@ -151,8 +151,6 @@ final class ArrivalIndex {
     var bytes = new byte[content.position()];
     content.get(0, bytes);
     pairs = bytes.length / PAIR_BYTES;
-    var next = file.resolveSibling(file.getFileName() + ".next");
-    Files.write(next, bytes);
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.write(file, ".next", bytes);
   }
 }

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.oci;
 
+import dev.skein.host.process.Subprocess;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.slf4j.Logger;
@@ -26,19 +26,12 @@ final class AppArmor {
       if (!Files.exists(ENABLED) || !Files.readString(ENABLED).startsWith("Y")) {
         return false;
       }
-      var parser =
-          new ProcessBuilder("/sbin/apparmor_parser", "--replace", "--skip-cache")
-              .redirectErrorStream(true)
-              .start();
-      try (var input = parser.outputWriter(StandardCharsets.UTF_8)) {
-        if (Files.exists(ABI)) {
-          input.write("abi <abi/3.0>,\n");
-        }
-        input.write(OciJson.resource("apparmor.profile"));
-      }
-      var said = new String(parser.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      if (parser.onExit().join().exitValue() != 0) {
-        throw new IOException(said.strip());
+      var profile =
+          (Files.exists(ABI) ? "abi <abi/3.0>,\n" : "") + OciJson.resource("apparmor.profile");
+      var parser = new ProcessBuilder("/sbin/apparmor_parser", "--replace", "--skip-cache");
+      var result = Subprocess.of(parser.redirectErrorStream(true).start()).input(profile).await();
+      if (!result.succeeded()) {
+        throw new IOException(result.output().strip());
       }
       return true;
     } catch (IOException e) {

@@ -4,12 +4,12 @@ import dev.skein.host.cgroup.Containment;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.SetAside;
 import dev.skein.host.process.Priority;
+import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -72,7 +72,7 @@ final class Launcher {
     try (var source = Objects.requireNonNull(Launcher.class.getResourceAsStream("supervise.sh"))) {
       Files.copy(source, next);
     }
-    Files.move(next, script, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.rename(next, script);
   }
 
   /// The task's whole environment: the base, its own variables, and the mark that identifies its

@@ -1,7 +1,8 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.host.process.Programs;
+import dev.skein.host.process.Subprocess;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -37,10 +38,7 @@ record Tools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
   }
 
   static Optional<Path> find(String name) {
-    return DIRECTORIES.stream()
-        .map(directory -> Path.of(directory, name))
-        .filter(Files::isExecutable)
-        .findFirst();
+    return Programs.find(name, String.join(":", DIRECTORIES));
   }
 
   private static Path require(String name, String packageName) throws IOException {
@@ -54,14 +52,6 @@ record Tools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
 
   /// The first line that a short command prints, or empty.
   static String firstLine(List<String> command) throws IOException {
-    var process =
-        new ProcessBuilder(command)
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
-            .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
-            .start();
-    try (var reader = process.inputReader()) {
-      var line = reader.readLine();
-      return line == null ? "" : line;
-    }
+    return Subprocess.of(new ProcessBuilder(command).start()).await().firstLine("");
   }
 }

@@ -5,13 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.gson.Gson;
 import dev.skein.host.file.PinnedFile;
 import dev.skein.host.file.UntrustedFile;
+import dev.skein.model.DurableFile;
 import dev.skein.model.UserText;
 import dev.skein.model.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.DiskBase;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -49,9 +49,7 @@ final class DiskFiles implements AutoCloseable {
   record Place(String volume, Path directory) {
     private void sync(PinnedFile file) throws IOException {
       if (!volume.isEmpty()) {
-        try (var channel = FileChannel.open(file.path())) {
-          channel.force(true);
-        }
+        DurableFile.sync(file.path());
       }
     }
 

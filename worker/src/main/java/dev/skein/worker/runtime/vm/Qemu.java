@@ -9,13 +9,14 @@ import dev.skein.host.file.CheckedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.AtomicFile;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.VmSupport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -147,7 +148,7 @@ final class Qemu {
         var found = ask(program, kvm);
         CheckedFile.write(
             own.resolve("qemu"), key.concat(found.toByteString()).toByteArray(), false);
-        Files.move(own.resolve("qemu"), cache.resolve("qemu"), StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.rename(own.resolve("qemu"), cache.resolve("qemu"));
         result.complete(found);
       } finally {
         FileTree.delete(own);
@@ -170,20 +171,12 @@ final class Qemu {
     command.addAll(List.of("-m", "16", "-no-reboot", "-device", "isa-debug-exit,iobase=0xf4"));
     command.addAll(
         List.of("-bios", Files.write(scratch.resolve("bios"), firmware.array()).toString()));
-    var process =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .start();
-    try {
-      if (!process.waitFor(TRIAL_LIMIT)) {
-        LOG.warn("a guest on {} did not end within {} s", accelerator, TRIAL_LIMIT.toSeconds());
-        return false;
-      }
-      return process.exitValue() == FAST;
-    } finally {
-      process.destroyForcibly();
+    var result =
+        Subprocess.of(new ProcessBuilder(command).start()).outputLimit(0).await(TRIAL_LIMIT);
+    if (result.timedOut()) {
+      LOG.warn("a guest on {} did not end within {} s", accelerator, TRIAL_LIMIT.toSeconds());
     }
+    return result.exitCode() == FAST;
   }
 
   private static List<String> bare(Path program, String accelerator, String machine) {

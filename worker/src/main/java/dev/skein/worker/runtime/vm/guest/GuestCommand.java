@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.vm.guest;
 
 import com.google.protobuf.ByteString;
+import dev.skein.model.Backoff;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.runtime.UserCommand;
 import java.io.IOException;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class GuestCommand implements UserCommand {
   static final int INPUT_BYTES_MAX = 1 << 20;
   static final int KILLED = 137;
-  private static final int POLL_MILLIS_MAX = 250;
+  private static final Backoff POLL = Backoff.ofMillis(5, 250);
   private static final int POLLS_AFTER_KILL = 20;
 
   record Outcome(int code, ByteString out, ByteString err) {}
@@ -57,8 +58,8 @@ final class GuestCommand implements UserCommand {
     } catch (IOException e) {
       return failed(e.getMessage());
     }
-    for (var millis = 5; ; millis = Math.min(2 * millis, POLL_MILLIS_MAX)) {
-      if (killed.await(millis, TimeUnit.MILLISECONDS)) {
+    for (var pause = POLL.first(); ; pause = POLL.next(pause)) {
+      if (killed.await(pause.toMillis(), TimeUnit.MILLISECONDS)) {
         end(pid);
         return new Outcome(KILLED, ByteString.EMPTY, ByteString.EMPTY);
       }
@@ -103,7 +104,7 @@ final class GuestCommand implements UserCommand {
     var kill = Map.of("path", "/bin/sh", "arg", List.of("-c", "kill -9 " + pid));
     for (var each : List.of(agent.call("guest-exec", kill).pid(), pid)) {
       for (var polls = 0; polls < POLLS_AFTER_KILL && !status(each).exited(); polls++) {
-        var _ = new CountDownLatch(1).await(POLL_MILLIS_MAX, TimeUnit.MILLISECONDS);
+        var _ = new CountDownLatch(1).await(POLL.max().toMillis(), TimeUnit.MILLISECONDS);
       }
     }
   }

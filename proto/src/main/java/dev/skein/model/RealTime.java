@@ -1,4 +1,4 @@
-package dev.skein.cli.framework;
+package dev.skein.model;
 
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;

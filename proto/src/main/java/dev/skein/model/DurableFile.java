@@ -1,25 +1,32 @@
-package dev.skein.state.seal;
+package dev.skein.model;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/// Small files that survive a power cut whole: either the old content or the new.
+/// Changes of files that survive a power cut: a file has either its old content or the new one.
+/// [AtomicFile] is cheaper, for files that need only survive the death of a process.
 public final class DurableFile {
   private DurableFile() {}
 
   /// Replaces a file atomically, readable by its owner only: temporary file with mode 0600, fsync,
   /// rename, fsync of the directory.
   public static void write(Path file, byte[] content) throws IOException {
-    Path directory = directoryOf(file);
-    Path temporary = directory.resolve(file.getFileName() + ".tmp");
+    Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
     Files.deleteIfExists(temporary);
+    write(file, temporary, content, true);
+  }
+
+  /// Replaces a file as [#write(Path, byte[])] does, through a temporary file that must not exist.
+  ///
+  /// @param durable false omits both fsyncs
+  public static void write(Path file, Path temporary, byte[] content, boolean durable)
+      throws IOException {
     try (FileChannel channel =
         FileChannel.open(
             temporary,
@@ -29,17 +36,26 @@ public final class DurableFile {
       while (buffer.hasRemaining()) {
         channel.write(buffer);
       }
-      channel.force(true);
+      if (durable) {
+        channel.force(true);
+      }
     }
-    Files.move(
-        temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-    syncDirectory(directory);
+    AtomicFile.rename(temporary, file);
+    if (durable) {
+      sync(directoryOf(file));
+    }
   }
 
-  /// Makes creations, renames and removals in a directory durable. Linux allows fsync on a
-  /// directory opened for reading.
-  public static void syncDirectory(Path directory) throws IOException {
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+  /// Renames a file or directory atomically, and syncs the directory of its new name.
+  public static void rename(Path from, Path to) throws IOException {
+    AtomicFile.rename(from, to);
+    sync(directoryOf(to));
+  }
+
+  /// Makes a file's content durable, or the creations, renames and removals in a directory. Linux
+  /// allows fsync on a descriptor that is open for reading.
+  public static void sync(Path path) throws IOException {
+    try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);
     }
   }
@@ -54,7 +70,7 @@ public final class DurableFile {
     Files.createDirectory(
         absolute,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    syncDirectory(directoryOf(absolute));
+    sync(directoryOf(absolute));
   }
 
   private static Path directoryOf(Path file) {

@@ -1,6 +1,7 @@
 package dev.skein.bench.swarm;
 
 import dev.skein.cli.dev.DevNode;
+import dev.skein.host.process.Subprocess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +70,7 @@ final class Workstation {
             .redirectErrorStream(true)
             .redirectOutput(log.toFile());
     builder.environment().putAll(all);
-    if (builder.start().onExit().join().exitValue() != 0) {
+    if (!Subprocess.of(builder.start()).await().succeeded()) {
       throw new IOException(String.join(" ", command) + " failed: " + Files.readString(log));
     }
   }

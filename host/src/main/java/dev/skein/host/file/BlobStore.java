@@ -331,7 +331,7 @@ public final class BlobStore {
 
   /// The digests of the complete blobs.
   public List<String> list() throws IOException {
-    return files().stream()
+    return FileTree.list(directory).stream()
         .map(file -> ALGORITHM + file.getFileName())
         .filter(BlobStore::isDigest)
         .toList();
@@ -352,7 +352,7 @@ public final class BlobStore {
 
   /// Removes the partial blobs that nobody writes, and that have not grown since a time.
   public void removePartial(Instant before) throws IOException {
-    for (var file : files()) {
+    for (var file : FileTree.list(directory)) {
       if (file.toString().endsWith(PARTIAL) && WRITTEN.add(file)) {
         try {
           if (file.toFile().lastModified() < before.toEpochMilli()) {
@@ -362,14 +362,6 @@ public final class BlobStore {
           WRITTEN.remove(file);
         }
       }
-    }
-  }
-
-  private List<Path> files() throws IOException {
-    try (var files = Files.list(directory)) {
-      return files.toList();
-    } catch (NoSuchFileException _) {
-      return List.of();
     }
   }
 

@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 
 /// A small file that detects damage: a header with format, length and checksum, then the content.
@@ -66,6 +69,28 @@ public final class CheckedFile {
       throw new IOException(file + " does not match its checksum");
     }
     return content;
+  }
+
+  /// Parses a file's content.
+  public interface Parser<T> {
+    T parse(byte[] content) throws IOException;
+  }
+
+  /// Reads a directory's files with matching names, and sets aside the damaged files. A missing
+  /// directory counts as empty.
+  public static <T> List<T> readAll(Path directory, Predicate<String> names, Parser<T> parser)
+      throws IOException {
+    var all = new ArrayList<T>();
+    for (var file : Files.isDirectory(directory) ? FileTree.list(directory) : List.<Path>of()) {
+      try {
+        if (names.test(String.valueOf(file.getFileName()))) {
+          all.add(parser.parse(read(file)));
+        }
+      } catch (IOException e) {
+        SetAside.move(file, String.valueOf(e.getMessage()));
+      }
+    }
+    return all;
   }
 
   private static long checksum(byte[] content) {

@@ -3,6 +3,7 @@ package dev.skein.host.file;
 import dev.skein.host.libc.Libc;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileVisitResult;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +41,17 @@ public final class FileTree {
           throw e;
         }
       }
+    }
+  }
+
+  /// Returns a directory's entries in no particular order; none if the directory is missing.
+  public static List<Path> list(Path directory) throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.toList();
+    } catch (NoSuchFileException _) {
+      return List.of();
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
     }
   }
 

@@ -42,23 +42,27 @@ public final class Programs {
   public static String run(String name, List<String> command, String input) throws IOException {
     var builder = new ProcessBuilder(OomScore.OWN.unprotected(command));
     builder.environment().put("LC_ALL", "C");
+    var process = builder.start();
+    Subprocess.Result result;
     try {
-      var result = Subprocess.of(builder.start()).input(input).await(PATIENCE);
-      if (result.timedOut()) {
-        throw new IOException("%s did not end within %d s".formatted(name, PATIENCE.toSeconds()));
-      }
-      if (!result.succeeded()) {
-        throw new IOException(
-            name + ": " + String.join("; ", result.errors().lines().limit(2).toList()));
-      }
-      if (result.inputFailure() != null) {
-        throw new IOException(name + ": " + result.inputFailure(), result.inputFailure());
-      }
-      return result.output();
+      result = Subprocess.of(process).input(input).await(PATIENCE);
+    } catch (IOException e) {
+      throw new IOException(name + ": " + e.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException(name + " was interrupted");
     }
+    if (result.timedOut()) {
+      throw new IOException("%s did not end within %d s".formatted(name, PATIENCE.toSeconds()));
+    }
+    if (!result.succeeded()) {
+      throw new IOException(
+          name + ": " + String.join("; ", result.errors().lines().limit(2).toList()));
+    }
+    if (result.inputFailure() != null) {
+      throw new IOException(name + ": " + result.inputFailure(), result.inputFailure());
+    }
+    return result.output();
   }
 
   /// Runs a command at ordinary priority and without a time limit, for work that takes as long as a

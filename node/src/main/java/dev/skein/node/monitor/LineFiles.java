@@ -1,10 +1,10 @@
 package dev.skein.node.monitor;
 
+import dev.skein.host.file.FileTree;
 import dev.skein.model.DurableFile;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -91,13 +91,10 @@ final class LineFiles implements AutoCloseable {
   /// The files, the oldest first.
   List<Path> files() throws IOException {
     var own = Pattern.compile(name + "-\\d{10}\\.log").asMatchPredicate();
-    try (var all = Files.list(directory)) {
-      return all.filter(file -> own.test(String.valueOf(file.getFileName()))).sorted().toList();
-    } catch (NoSuchFileException none) {
-      return List.of();
-    } catch (UncheckedIOException e) {
-      throw new IOException(e);
-    }
+    return FileTree.list(directory).stream()
+        .filter(file -> own.test(String.valueOf(file.getFileName())))
+        .sorted()
+        .toList();
   }
 
   /// The whole lines of a file; none if it was deleted meanwhile.

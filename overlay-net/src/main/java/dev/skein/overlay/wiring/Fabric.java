@@ -1,6 +1,7 @@
 package dev.skein.overlay.wiring;
 
 import com.google.protobuf.ByteString;
+import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NeighbourTable;
 import dev.skein.host.net.NftChains;
@@ -10,8 +11,6 @@ import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +69,7 @@ public final class Fabric {
 
   /// Reads what an earlier daemon left, and returns its last table. Changes nothing.
   public NetworkTable recover() throws IOException {
-    for (var file : files()) {
+    for (var file : FileTree.list(node.directory())) {
       var name = file.getFileName().toString();
       if (name.endsWith(Sandbox.SUFFIX)) {
         var sandbox = new Sandbox(node, name.substring(0, name.length() - Sandbox.SUFFIX.length()));
@@ -83,14 +82,6 @@ public final class Fabric {
       }
     }
     return stored;
-  }
-
-  private List<Path> files() throws IOException {
-    try (var files = Files.list(node.directory())) {
-      return files.toList();
-    } catch (NoSuchFileException e) {
-      return List.of();
-    }
   }
 
   /// The tasks' namespaces by task id. Thread-safe.
@@ -428,7 +419,7 @@ public final class Fabric {
       Router.release(node.host());
     }
     stored = NetworkTable.EMPTY;
-    for (var file : files()) {
+    for (var file : FileTree.list(node.directory())) {
       Files.delete(file);
     }
     Files.deleteIfExists(node.directory());

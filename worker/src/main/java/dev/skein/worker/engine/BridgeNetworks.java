@@ -61,20 +61,8 @@ final class BridgeNetworks {
 
   /// Reads the files of an earlier daemon.
   synchronized void load() throws IOException {
-    if (!Files.isDirectory(directory)) {
-      return;
-    }
-    try (var files =
-        Files.newDirectoryStream(
-            directory, file -> ID.matcher(file.getFileName().toString()).matches())) {
-      for (var file : files) {
-        try {
-          var network = Network.parseFrom(CheckedFile.read(file));
-          networks.put(network.getId(), network);
-        } catch (IOException e) {
-          SetAside.move(file, String.valueOf(e.getMessage()));
-        }
-      }
+    for (var network : CheckedFile.readAll(directory, ID.asMatchPredicate(), Network::parseFrom)) {
+      networks.put(network.getId(), network);
     }
   }
 

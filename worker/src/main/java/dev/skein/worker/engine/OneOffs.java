@@ -78,21 +78,10 @@ final class OneOffs {
   /// Reads the files of an earlier daemon, and claims the networks of what ran then.
   void load() throws IOException {
     networks.bridges().load();
-    if (!Files.isDirectory(directory)) {
-      return;
-    }
-    try (var files =
-        Files.newDirectoryStream(
-            directory, file -> ContainerAccess.isOneOff(file.getFileName().toString()))) {
-      for (var file : files) {
-        try {
-          var container = ContainerInfo.parseFrom(CheckedFile.read(file));
-          locks.put(container.getId(), new ReentrantLock());
-          records.put(container.getId(), container);
-        } catch (IOException e) {
-          SetAside.move(file, String.valueOf(e.getMessage()));
-        }
-      }
+    for (var container :
+        CheckedFile.readAll(directory, ContainerAccess::isOneOff, ContainerInfo::parseFrom)) {
+      locks.put(container.getId(), new ReentrantLock());
+      records.put(container.getId(), container);
     }
     records.values().stream().filter(OneOffs::holdsNetworks).forEach(networks::adopt);
   }

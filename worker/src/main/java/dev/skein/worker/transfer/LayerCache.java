@@ -3,13 +3,13 @@ package dev.skein.worker.transfer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.host.file.BlobStore;
+import dev.skein.host.file.FileTree;
 import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BlobRequest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -211,10 +211,6 @@ public final class LayerCache {
   }
 
   private List<Path> directories() throws IOException {
-    try (var all = Files.list(directory)) {
-      return all.filter(Files::isDirectory).toList();
-    } catch (NoSuchFileException _) {
-      return List.of();
-    }
+    return FileTree.list(directory).stream().filter(Files::isDirectory).toList();
   }
 }

@@ -4,9 +4,9 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
 import dev.skein.host.process.Subprocess;
 import dev.skein.model.RealTime;
 import java.io.IOException;
@@ -88,7 +88,7 @@ public final class DashboardBench {
       anonymous.add(new MemoryUse(pid).anonymousBytes() / 1e6);
     }
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    var histogram = SystemCommand.run(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
+    var histogram = Programs.output(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
     var heap = Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
     Figures.print(
         what,

@@ -1,7 +1,6 @@
 package dev.skein.bench.https;
 
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
@@ -128,7 +127,7 @@ final class Site implements AutoCloseable {
     var host = cluster.nodes().getFirst().host();
     var command = new ArrayList<>(List.of(LocalCluster.launcher(), "--host", host));
     command.addAll(List.of(fill(words).split(" ")));
-    return SystemCommand.run(command);
+    return Programs.output(command);
   }
 
   /// Runs a command with the words in capitals replaced, and returns its output.

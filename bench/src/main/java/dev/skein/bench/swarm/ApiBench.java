@@ -7,8 +7,8 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -63,7 +63,7 @@ public final class ApiBench {
     var dockerd = checkout.resolveSibling("bench/dockerd");
     Figures.machine();
     Figures.print(
-        "peer", args.length > 3 ? args[3] : SystemCommand.run(dockerd.toString(), "version"));
+        "peer", args.length > 3 ? args[3] : Programs.output(dockerd.toString(), "version"));
     var peer = run(args.length > 3 ? Path.of(args[3]) : dockerd, length, pause);
     var skein = run(args.length > 2 ? Path.of(args[2]) : checkout, length, pause);
     var columns = "%-16s %-32s %s";

@@ -4,9 +4,9 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import dev.skein.worker.runtime.vm.Qmp;
 import java.io.IOException;
@@ -141,7 +141,7 @@ final class BareMachine implements AutoCloseable {
     var directory = Files.createTempDirectory(template.directory(), "q");
     var layer = directory.resolve("layer").toString();
     var base = template.base().toString();
-    SystemCommand.run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", base, layer);
+    Programs.output("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", base, layer);
     var command =
         template.command().stream()
             .map(

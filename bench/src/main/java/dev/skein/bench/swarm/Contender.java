@@ -5,11 +5,11 @@ import dev.skein.cli.client.Query;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -59,7 +59,7 @@ final class Contender implements AutoCloseable {
   private Map<String, String> prepare(DevNode node) throws IOException {
     // The machine's own disk takes the place of the node's small, slow one.
     Isolation.unmount(node);
-    SystemCommand.run("mount", "--bind", node.data().toString(), node.data().toString());
+    Programs.output("mount", "--bind", node.data().toString(), node.data().toString());
     var variables = sandbox.add(node.name(), node.inside());
     if (isDocker()) {
       // It starts a containerd by itself.
@@ -129,7 +129,7 @@ final class Contender implements AutoCloseable {
   static void powerOff(DevNode node) throws IOException {
     var command = new ArrayList<>(node.inside());
     command.addAll(List.of("ip", "link", "set", "eth0", "down"));
-    SystemCommand.run(command);
+    Programs.output(command);
     node.signalAll("KILL");
   }
 
@@ -143,7 +143,7 @@ final class Contender implements AutoCloseable {
       }
       FileTree.delete(cluster.root());
       if (isDocker()) {
-        SystemCommand.run(launcher.toString(), "tidy");
+        Programs.output(launcher.toString(), "tidy");
       }
     }
   }

@@ -3,8 +3,8 @@ package dev.skein.bench.swarm;
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.bench.swarm.Movers.Transport;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -99,7 +99,7 @@ public final class MoveBench {
     var database = new Database(swarm, movers, megabytes);
     Figures.print(
         "PostgreSQL's volume, with its log",
-        SystemCommand.run("du", "-sh", movers.files(Database.VOLUME).toString()).split("\t", 2)[0]);
+        Programs.output("du", "-sh", movers.files(Database.VOLUME).toString()).split("\t", 2)[0]);
     compare(
         "downtime",
         transport -> database.downtime(() -> database.stopCopyAndStart(transport)),

@@ -3,7 +3,7 @@ package dev.skein.bench.swarm;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.manager.fact.VolumeJobs;
 import dev.skein.model.RealTime;
 import dev.skein.proto.v1.ClusterVolumeList;
@@ -46,7 +46,7 @@ final class Movers {
     source = manager;
     target = swarm.nodes().getLast();
     var key = directory.resolve("key");
-    SystemCommand.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key.toString());
+    Programs.output("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key.toString());
     Files.createDirectories(Path.of("/run/sshd"));
     for (var node : swarm.nodes()) {
       Server.create(

@@ -5,8 +5,8 @@ import static dev.skein.bench.swarm.Workstation.DOCKER;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,8 +61,8 @@ public final class StackBench {
     var launcher = args.length > 4 ? Path.of(args[4]).toAbsolutePath() : checkout;
     var dockerd = checkout.resolveSibling("bench/dockerd");
     Figures.machine();
-    Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
-    Figures.print("its client", SystemCommand.run(DOCKER, "--version"));
+    Figures.print("peer", Programs.output(dockerd.toString(), "version"));
+    Figures.print("its client", Programs.output(DOCKER, "--version"));
     try (var own = new Contender(launcher);
         var peer = new Contender(dockerd)) {
       own.start(1, NODES - 1);
@@ -89,9 +89,9 @@ public final class StackBench {
   private static Workstation withWorkstation(Contender peer) throws IOException {
     peer.start(1, NODES);
     var engine = peer.nodes().getLast();
-    SystemCommand.run(DOCKER, "--host=" + engine.host(), "swarm", "leave");
+    Programs.output(DOCKER, "--host=" + engine.host(), "swarm", "leave");
     var manager = "--host=" + peer.nodes().getFirst().host();
-    SystemCommand.run(DOCKER, manager, "node", "rm", "--force", engine.name());
+    Programs.output(DOCKER, manager, "node", "rm", "--force", engine.name());
     return new Workstation(peer.sandbox().directory().resolve("workstation"), engine);
   }
 
@@ -287,7 +287,7 @@ public final class StackBench {
 
   /// Also writes the files that a measurement would otherwise wait for.
   private static void rest() throws IOException {
-    SystemCommand.run("sync");
+    Programs.output("sync");
     LockSupport.parkNanos(REST.toNanos());
   }
 }

@@ -2,8 +2,8 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
@@ -57,7 +57,7 @@ public final class SwarmBench {
     var launcher = Path.of(LocalCluster.launcher());
     var dockerd = launcher.resolveSibling("bench/dockerd");
     Figures.machine();
-    Figures.print("peer", SystemCommand.run(dockerd.toString(), "version"));
+    Figures.print("peer", Programs.output(dockerd.toString(), "version"));
     var skein = run(args.length > 3 ? Path.of(args[3]) : launcher, sizes);
     var docker = run(dockerd, sizes);
     printHeading();
@@ -177,11 +177,11 @@ public final class SwarmBench {
     }
     var image = swarm.sandbox().registry().push("large", "v" + round, Map.of(), layers);
     // Or the pull would wait while these layers are written.
-    SystemCommand.run("sync");
+    Programs.output("sync");
     var begin = System.nanoTime();
     Contender.pull(swarm.nodes().getLast(), image);
     note("pull of %d MB, ms".formatted(megabytes), (System.nanoTime() - begin) / 1e6);
-    SystemCommand.run("sync");
+    Programs.output("sync");
   }
 
   private static void rest() {

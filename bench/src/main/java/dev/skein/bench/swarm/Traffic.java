@@ -1,7 +1,7 @@
 package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.time.Duration;
@@ -75,10 +75,10 @@ final class Traffic {
     command.addAll(List.of("curl", "-fsS", "--noproxy", "*", "--connect-timeout", "5"));
     command.addAll(List.of("-o", "/dev/null", "-w", "%{speed_download}", host + "/bulk"));
     // Fills the page cache.
-    SystemCommand.run(command);
+    Programs.output(command);
     var millis = new ArrayList<Double>();
     for (var i = 0; i < DOWNLOADS; i++) {
-      var bytesPerSecond = Double.parseDouble(SystemCommand.run(command));
+      var bytesPerSecond = Double.parseDouble(Programs.output(command));
       millis.add(1e12 / bytesPerSecond);
     }
     return millis;

@@ -8,9 +8,9 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.model.Networks;
 import dev.skein.model.RealTime;
 import dev.skein.model.Times;
@@ -190,7 +190,7 @@ public final class VmBench {
     var directory = swarm.sandbox().directory();
     Files.write(Files.createDirectory(directory.resolve("disk")).resolve("raw"), disk);
     var layer = directory.resolve("base.tar");
-    SystemCommand.run("tar", "-cf", layer.toString(), "-C", directory.toString(), "disk");
+    Programs.output("tar", "-cf", layer.toString(), "-C", directory.toString(), "disk");
     var image = swarm.sandbox().registry().push("base", "1", Map.of(), List.of(layer));
     // The workers may still be removing the other parts' disks.
     var node = swarm.nodes().getFirst();
@@ -208,7 +208,7 @@ public final class VmBench {
   /// What a node's daemon and its containerd keep on the disk.
   private double megabytes(DevNode node) throws IOException {
     var containerd = swarm.sandbox().containerd(node.name()).server().directory();
-    var lines = SystemCommand.run("du", "-skxc", node.data().toString(), containerd.toString());
+    var lines = Programs.output("du", "-skxc", node.data().toString(), containerd.toString());
     return Long.parseLong(lines.lines().toList().getLast().split("\t", 2)[0]) / 1024.0;
   }
 

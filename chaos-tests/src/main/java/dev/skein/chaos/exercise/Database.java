@@ -6,7 +6,6 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import dev.skein.chaos.lab.Condition;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.MeshProbe;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
@@ -53,7 +52,7 @@ public record Database(Lab lab) {
     if (lab.network().isEmpty() || missingPackages().isPresent()) {
       return Optional.of("the nodes are not isolated, or a package is missing");
     }
-    if (SystemCommand.succeeds("ldd", Programs.require("busybox"))) {
+    if (Programs.succeeds("ldd", Programs.require("busybox"))) {
       return Optional.of("busybox needs libraries: apt-get install busybox-static");
     }
     // The cluster may be older than the packages.
@@ -88,7 +87,7 @@ public record Database(Lab lab) {
     Files.writeString(file(VOLUME), volume);
     Files.createFile(file(ACKNOWLEDGED));
     var image = file("image.tar").toString();
-    SystemCommand.run("tar", "-chf", image, "-C", String.valueOf(busybox.getParent()), "busybox");
+    Programs.output("tar", "-chf", image, "-C", String.valueOf(busybox.getParent()), "busybox");
     lab.skein("image import", image, NAME);
     var password = Files.writeString(file("password"), Scene.PASSPHRASE);
     lab.skein("secret create", NAME, password.toString());

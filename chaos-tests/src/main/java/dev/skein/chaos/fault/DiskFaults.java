@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.Detached;
 import dev.skein.chaos.lab.Disk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Tracer;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -126,9 +126,9 @@ final class DiskFaults {
   private static Injection freeze(Site site) throws IOException {
     var data = site.node().data().toString();
     site.arm(List.of(List.of("fsfreeze", "-u", data), site.startCommand()));
-    SystemCommand.run("fsfreeze", "-f", data);
+    Programs.output("fsfreeze", "-f", data);
     return () -> {
-      SystemCommand.run("fsfreeze", "-u", data);
+      Programs.output("fsfreeze", "-u", data);
       // A manager stops if its disk hangs for too long.
       site.restart();
     };
@@ -165,7 +165,7 @@ final class DiskFaults {
     site.arm(List.of(end, site.startCommand()));
     Tracer.attach(site.node(), "fsync,fdatasync", error, tracer, site.deadman());
     return () -> {
-      SystemCommand.succeeds(end.toArray(String[]::new));
+      Programs.succeeds(end.toArray(String[]::new));
       site.restart();
     };
   }

@@ -3,7 +3,7 @@ package dev.skein.chaos.fault;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.skein.cli.dev.ProcessService;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
@@ -40,7 +40,7 @@ final class MeshFault {
             .publish(site.number("port"))
             .spec());
     cluster.await("the kernel serves the port", SOON, () -> seesClient(site));
-    SystemCommand.run(site.node().inside("nft", "flush table ip skein_mesh"));
+    Programs.output(site.node().inside("nft", "flush table ip skein_mesh"));
     call(site);
     return () -> {
       try {

@@ -6,7 +6,7 @@ import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.Tracer;
 import dev.skein.cli.dev.Clocks;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import java.nio.file.Files;
 import java.util.Optional;
 
@@ -61,7 +61,7 @@ public enum Need {
 
   /// Why a program can't be used, with the package that has it; empty if it can.
   public static Optional<String> tool(String name, String probe, String pack) {
-    return SystemCommand.succeeds(name, probe)
+    return Programs.succeeds(name, probe)
         ? Optional.empty()
         : Optional.of("%s is missing: apt-get install %s".formatted(name, pack));
   }

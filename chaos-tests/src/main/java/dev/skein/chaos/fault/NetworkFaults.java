@@ -4,7 +4,7 @@ import dev.skein.chaos.fault.Fault.Option;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.chaos.lab.Member;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -159,7 +159,7 @@ final class NetworkFaults {
     var file = site.machine().beside(table + ".nft");
     Files.writeString(file, rules);
     try {
-      SystemCommand.run(site.machine().inside("nft", "-f", file.toString()));
+      Programs.output(site.machine().inside("nft", "-f", file.toString()));
     } finally {
       Files.delete(file);
     }
@@ -181,7 +181,7 @@ final class NetworkFaults {
     var shape =
         "tc qdisc add dev eth0 root tbf rate %dkbit burst 32kb latency 400ms"
             .formatted(site.number("kbit"));
-    SystemCommand.run(site.node().inside(shape.split(" ")));
+    Programs.output(site.node().inside(shape.split(" ")));
     return deadman::fire;
   }
 
@@ -192,7 +192,7 @@ final class NetworkFaults {
     var hub = network.getFileName().toString();
     var link = site.node().name();
     var tap = "delay-" + link;
-    if (SystemCommand.succeeds("ip", "-n", hub, "link", "show", tap)) {
+    if (Programs.succeeds("ip", "-n", hub, "link", "show", tap)) {
       throw new NotNowException("packets of " + link + " are delayed already");
     }
     var deadman =
@@ -205,8 +205,8 @@ final class NetworkFaults {
     var line = DelayLine.open(network, link, tap, delay, jitter, site.random());
     try {
       // Without ARP: otherwise the link answers for the bridge's address, bypassing the line.
-      SystemCommand.run(ip(hub, "link set " + link + " nomaster arp off"));
-      SystemCommand.run(ip(hub, "link set " + tap + " master " + Isolation.BRIDGE + " up"));
+      Programs.output(ip(hub, "link set " + link + " nomaster arp off"));
+      Programs.output(ip(hub, "link set " + tap + " master " + Isolation.BRIDGE + " up"));
     } catch (IOException | RuntimeException | Error e) {
       line.close();
       throw e;

@@ -3,8 +3,8 @@ package dev.skein.chaos.host;
 import dev.skein.chaos.lab.Detached;
 import dev.skein.chaos.lab.Machine;
 import dev.skein.chaos.lab.Member;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
+import dev.skein.host.process.Programs;
 import dev.skein.model.RealTime;
 import dev.skein.node.directory.DaemonProcess;
 import dev.skein.node.swarm.TaskLeftovers;
@@ -163,7 +163,7 @@ public final class OwnMachine implements Machine {
 
   @Override
   public Optional<String> unfiltered(List<? extends Member> others) {
-    if (!SystemCommand.succeeds("nft", "list", "tables")) {
+    if (!Programs.succeeds("nft", "list", "tables")) {
       return Optional.of(
           "%s has no nft, or its daemon's user is not root: apt-get install nftables"
               .formatted(name));

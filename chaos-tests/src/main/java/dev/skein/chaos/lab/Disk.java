@@ -1,8 +1,8 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.libc.CallFailed;
 import dev.skein.host.libc.Libc;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
@@ -41,7 +41,7 @@ public final class Disk {
     try (var access = new RandomAccessFile(file.toFile(), "r")) {
       var from = (used(access) + BLOCK - 1) / BLOCK * BLOCK;
       if (from < access.length()) {
-        SystemCommand.run(
+        Programs.output(
             "fallocate",
             "--punch-hole",
             "--offset",
@@ -56,12 +56,12 @@ public final class Disk {
   /// Fills all free space of a file system with a file on it.
   public static void fill(Path file) throws IOException {
     // Freed blocks are available once the file system's journal is written.
-    SystemCommand.run("sync", "-f", String.valueOf(file.getParent()));
+    Programs.output("sync", "-f", String.valueOf(file.getParent()));
     long free;
     // Free space may change meanwhile: repeat until nothing is left.
     while ((free = Files.getFileStore(file.getParent()).getUsableSpace()) > 0) {
       var size = Files.exists(file) ? Files.size(file) : 0;
-      if (!SystemCommand.succeeds(
+      if (!Programs.succeeds(
           "fallocate", "-o", Long.toString(size), "-l", Long.toString(free), file.toString())) {
         break;
       }

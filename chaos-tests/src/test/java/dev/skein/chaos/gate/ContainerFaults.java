@@ -5,7 +5,7 @@ import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.fault.Need;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -121,7 +121,7 @@ final class ContainerFaults {
             .server()
             .directory()
             .resolve("root/io.containerd.content.v1.content/ingest");
-    SystemCommand.run(
+    Programs.output(
         "mount",
         "-t",
         "tmpfs",
@@ -132,7 +132,7 @@ final class ContainerFaults {
     var witness = Witness.create(site, newImage(site));
     witness.awaitError("no space left");
     return () -> {
-      SystemCommand.run("umount", "--lazy", downloads.toString());
+      Programs.output("umount", "--lazy", downloads.toString());
       witness.awaitProcess();
       witness.remove();
     };

@@ -10,7 +10,7 @@ import dev.skein.chaos.lab.ConnectionFlood;
 import dev.skein.chaos.lab.MeshProbe;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.ProcessService;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.HttpConnection;
 import dev.skein.testcluster.HttpsHost;
 import java.io.IOException;
@@ -99,7 +99,7 @@ final class FrontDoor implements AutoCloseable {
   }
 
   private static String skein(Cluster cluster, String... words) throws IOException {
-    return SystemCommand.run(cluster.command(cluster.workers().getFirst(), words));
+    return Programs.output(cluster.command(cluster.workers().getFirst(), words));
   }
 
   private static Injection update(Site site) throws IOException {

@@ -3,8 +3,8 @@ package dev.skein.chaos.lab;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import java.io.IOException;
@@ -40,7 +40,7 @@ class DelayLineTest {
   @BeforeEach
   void makeNetworks() throws IOException {
     for (var namespace : List.of(HUB, FAR)) {
-      SystemCommand.run("ip", "netns", "add", namespace);
+      Programs.output("ip", "netns", "add", namespace);
       ip(namespace, "link set lo up");
     }
     ip(HUB, "link add br0 type bridge forward_delay 0");
@@ -55,14 +55,14 @@ class DelayLineTest {
   @AfterEach
   void removeNetworks() {
     for (var namespace : List.of(HUB, FAR)) {
-      SystemCommand.succeeds("ip", "netns", "delete", namespace);
+      Programs.succeeds("ip", "netns", "delete", namespace);
     }
   }
 
   private static void ip(String namespace, String words) throws IOException {
     var command = new ArrayList<>(List.of("ip", "-n", namespace));
     command.addAll(List.of(words.split(" ")));
-    SystemCommand.run(command);
+    Programs.output(command);
   }
 
   private static Path file(String namespace) {
@@ -197,7 +197,7 @@ class DelayLineTest {
   @Test
   void closingItRemovesItsLink() throws Exception {
     inserted(DELAY, Duration.ZERO).close();
-    assertThat(SystemCommand.succeeds("ip", "-n", HUB, "link", "show", "line")).isFalse();
+    assertThat(Programs.succeeds("ip", "-n", HUB, "link", "show", "line")).isFalse();
   }
 
   @Test

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ final class DiskTest {
   void aDiskWorksAfterAPowerCutAlthoughAnotherNamespaceHoldsItsOldMount(@TempDir Path directory)
       throws Exception {
     var node = new DevNode("n1", "127.0.0.1", directory);
-    SystemCommand.run("mkfs.ext4", "-q", directory.resolve("disk.img").toString(), "16M");
+    Programs.output("mkfs.ext4", "-q", directory.resolve("disk.img").toString(), "16M");
     Isolation.mount(node);
     var holder = new ProcessBuilder("unshare", "--mount", "sh", "-c", "echo; exec cat").start();
     try {

@@ -2,7 +2,7 @@ package dev.skein.chaos.lab;
 
 import com.google.protobuf.Message;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -27,7 +27,7 @@ public record LabJob(Lab lab, String id) {
 
   /// Forbids or allows the renaming of a node's volumes. A job that has switched keeps trying.
   public static void pinVolumes(LabNode node, boolean pinned) throws IOException {
-    SystemCommand.run("chattr", pinned ? "+i" : "-i", node.data().resolve("volumes").toString());
+    Programs.output("chattr", pinned ? "+i" : "-i", node.data().resolve("volumes").toString());
   }
 
   /// Where a target collects the volumes.

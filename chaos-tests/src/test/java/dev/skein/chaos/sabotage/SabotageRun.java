@@ -12,8 +12,8 @@ import dev.skein.chaos.workload.TaskMonitor;
 import dev.skein.chaos.workload.Workload;
 import dev.skein.chaos.workload.WorkloadSettings;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
@@ -156,7 +156,7 @@ public final class SabotageRun {
     if (defect.needsPowerCut()) {
       // The power cut should lose acknowledged changes, not the cluster itself.
       for (var node : lab.nodes()) {
-        SystemCommand.run("sync", "-f", node.data().toString());
+        Programs.output("sync", "-f", node.data().toString());
       }
     }
     try (var history = new History(Writer.nullWriter());

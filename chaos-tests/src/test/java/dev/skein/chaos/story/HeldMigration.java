@@ -10,8 +10,8 @@ import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
+import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -171,7 +171,7 @@ final class HeldMigration {
   }
 
   private static void nft(LabNode node, String script) throws IOException {
-    SystemCommand.run(node.inside("nft", script).toArray(String[]::new));
+    Programs.output(node.inside("nft", script).toArray(String[]::new));
   }
 
   /// Lets the job go on. Call it again after the start of a target that had lost its power.

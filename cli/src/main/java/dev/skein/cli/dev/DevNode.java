@@ -8,6 +8,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Awaiting;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.host.process.Programs;
 import dev.skein.model.Defaults;
 import dev.skein.node.directory.DaemonProcess;
 import dev.skein.node.swarm.TaskLeftovers;
@@ -220,7 +221,7 @@ public record DevNode(String name, String address, Path directory) {
     if (!pids.isEmpty()) {
       var command = new ArrayList<>(List.of("/bin/sh", "-c", "kill -s \"$0\" \"$@\" 2>&1", signal));
       pids.forEach(pid -> command.add(Long.toString(pid)));
-      SystemCommand.succeeds(command.toArray(String[]::new));
+      Programs.succeeds(command.toArray(String[]::new));
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.cli.dev;
 
 import dev.skein.cli.client.DevClusterFinder;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,7 +51,7 @@ public final class Isolation {
             List.of("ip", "-V", "iproute2"),
             List.of("nsenter", "-V", "util-linux"),
             List.of("mkfs.ext4", "-V", "e2fsprogs"))) {
-      if (!SystemCommand.succeeds(tool.get(0), tool.get(1))) {
+      if (!Programs.succeeds(tool.get(0), tool.get(1))) {
         return Optional.of(
             "isolated nodes need %s: apt-get install %s".formatted(tool.get(0), tool.get(2)));
       }
@@ -90,7 +91,7 @@ public final class Isolation {
 
   /// Creates the hub namespace.
   void create() throws IOException {
-    SystemCommand.run("ip", "netns", "add", hub());
+    Programs.output("ip", "netns", "add", hub());
     ip(hub(), "link set lo up");
     ip(hub(), "link add " + BRIDGE + " type bridge forward_delay 0");
     ip(hub(), "link set " + BRIDGE + " up");
@@ -104,7 +105,7 @@ public final class Isolation {
   /// Creates a node's network and disk.
   void add(DevNode node, String router, String diskSize) throws IOException {
     var own = namespace(node.name());
-    SystemCommand.run("ip", "netns", "add", own);
+    Programs.output("ip", "netns", "add", own);
     ip(hub(), "link add " + node.name() + " type veth peer name eth0 netns " + own);
     ip(hub(), "link set " + node.name() + " master " + BRIDGE + " up");
     ip(own, "link set lo up");
@@ -112,16 +113,16 @@ public final class Isolation {
     ip(own, "link set eth0 up");
     ip(own, "route add default via " + router);
     var image = node.image();
-    SystemCommand.run("truncate", "-s", diskSize, image.toString());
+    Programs.output("truncate", "-s", diskSize, image.toString());
     // Reserve nothing for root: a full disk must be full for the daemon too.
-    SystemCommand.run("mkfs.ext4", "-q", "-F", "-m", "0", "-J", "size=32", image.toString());
+    Programs.output("mkfs.ext4", "-q", "-F", "-m", "0", "-J", "size=32", image.toString());
     mount(node);
   }
 
   private static void ip(String namespace, String words) throws IOException {
     var command = new ArrayList<>(List.of("ip", "-n", namespace));
     command.addAll(List.of(words.split(" ")));
-    SystemCommand.run(command);
+    Programs.output(command);
   }
 
   /// Mounts a node's disk unless it is mounted.
@@ -133,29 +134,29 @@ public final class Isolation {
       return;
     }
     Files.createDirectories(node.data());
-    var device = SystemCommand.run("losetup", "--find", "--show", node.image().toString());
+    var device = Programs.output("losetup", "--find", "--show", node.image().toString());
     try {
-      SystemCommand.run("mount", device, node.data().toString());
+      Programs.output("mount", device, node.data().toString());
     } finally {
       // The kernel detaches the device when its last mount is gone.
-      SystemCommand.run("losetup", "--detach", device);
+      Programs.output("losetup", "--detach", device);
     }
   }
 
   /// Unfreezes a node's disk if it is frozen.
   static void thaw(DevNode node) {
-    SystemCommand.succeeds("fsfreeze", "-u", node.data().toString());
+    Programs.succeeds("fsfreeze", "-u", node.data().toString());
   }
 
   /// Unmounts a node's disk. Its processes must have ended.
   public static void unmount(DevNode node) throws IOException {
     if (isMounted(node)) {
-      SystemCommand.run("umount", node.data().toString());
+      Programs.output("umount", node.data().toString());
     }
   }
 
   private static boolean isMounted(DevNode node) {
-    return SystemCommand.succeeds("mountpoint", "-q", node.data().toString());
+    return Programs.succeeds("mountpoint", "-q", node.data().toString());
   }
 
   /// Undoes [#add].
@@ -171,7 +172,7 @@ public final class Isolation {
 
   private static void delete(String namespace) throws IOException {
     if (Files.exists(NAMESPACES.resolve(namespace))) {
-      SystemCommand.run("ip", "netns", "delete", namespace);
+      Programs.output("ip", "netns", "delete", namespace);
     }
   }
 }

@@ -36,6 +36,25 @@ public final class Programs {
     return find(name).orElseThrow(() -> new IOException(name + " is not installed")).toString();
   }
 
+  /// Runs a command as [#run] does, without input, and returns its stripped output.
+  public static String output(List<String> command) throws IOException {
+    return run(String.join(" ", command), command, "").strip();
+  }
+
+  public static String output(String... command) throws IOException {
+    return output(List.of(command));
+  }
+
+  /// Returns whether a command ends in time and with the exit code 0.
+  public static boolean succeeds(String... command) {
+    try {
+      output(command);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
   /// Runs a command in the C locale for a minute at most, and returns its output.
   ///
   /// @param name what errors call the program

@@ -1,7 +1,7 @@
 package dev.skein.system.client;
 
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
 import java.io.IOException;
@@ -24,8 +24,8 @@ public final class DockerSwarm implements AutoCloseable {
   /// @param directory a short path, for its files
   public DockerSwarm(Path directory) throws IOException {
     this.directory = Files.createDirectories(directory);
-    SystemCommand.run("ip", "netns", "add", namespace);
-    SystemCommand.run("ip", "-n", namespace, "link", "set", "lo", "up");
+    Programs.output("ip", "netns", "add", namespace);
+    Programs.output("ip", "-n", namespace, "link", "set", "lo", "up");
     var command = new ArrayList<>(Isolation.inside(namespace));
     command.add(Launcher.script().resolveSibling("bench/dockerd").toString());
     command.addAll(List.of("daemon", "--socket", socket(), "--data-root", directory.toString()));
@@ -64,6 +64,6 @@ public final class DockerSwarm implements AutoCloseable {
     // The first process of its namespace takes all others with it.
     daemon.children().forEach(ProcessHandle::destroyForcibly);
     daemon.onExit().join();
-    SystemCommand.run("ip", "netns", "delete", namespace);
+    Programs.output("ip", "netns", "delete", namespace);
   }
 }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import dev.skein.chaos.story.LabStory;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import java.io.IOException;
@@ -111,7 +111,7 @@ abstract class DoctorStory extends LabStory {
     var disk = inject("disk.full", worker, Map.of());
     // The session stays; only new connections are refused.
     var manager = lab.node("m2").address();
-    SystemCommand.run(
+    Programs.output(
         worker.inside(
             "nft",
             "add table ip wall; add chain ip wall out { type filter hook output priority 0; };"
@@ -126,7 +126,7 @@ abstract class DoctorStory extends LabStory {
         "w1 disk space FAILED",
         "w1" + port + " FAILED",
         "m3" + port + " ok");
-    SystemCommand.run(worker.inside("nft", "delete table ip wall"));
+    Programs.output(worker.inside("nft", "delete table ip wall"));
     disk.end();
     clock.end();
 

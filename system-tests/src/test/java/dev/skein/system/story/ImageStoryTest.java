@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.Platform;
 import dev.skein.system.client.Docker;
 import dev.skein.system.client.Scraped;
@@ -133,7 +133,7 @@ class ImageStoryTest {
   }
 
   private static boolean holds(TestNode node, String text) {
-    return SystemCommand.succeeds("grep", "-rqsF", text, node.directory().toString());
+    return Programs.succeeds("grep", "-rqsF", text, node.directory().toString());
   }
 
   @Test

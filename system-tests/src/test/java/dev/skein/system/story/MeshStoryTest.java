@@ -8,8 +8,8 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.system.client.Scraped;
 import dev.skein.testcluster.Await;
@@ -164,7 +164,7 @@ class MeshStoryTest {
     var worker = lab.node("w1");
     try (var http = new HttpClients(outside, address, PORT + 1)) {
       http.awaitAnswers(100);
-      SystemCommand.run(worker.inside("nft", SILENCE));
+      Programs.output(worker.inside("nft", SILENCE));
       try (var kernel = new HttpClients(outside, address, PORT);
           var inside = new HttpClients(task, virtualIp, 80)) {
         for (var load : List.of(http, kernel, inside)) {
@@ -173,7 +173,7 @@ class MeshStoryTest {
       }
     }
     assertThat(cli.ok(words("node inspect --format {{.Status.State}} w1"))).contains("ready");
-    SystemCommand.run(worker.inside("nft", "delete table ip dead"));
+    Programs.output(worker.inside("nft", "delete table ip dead"));
   }
 
   private static void awaitClientSeen(TestLab lab) throws Exception {
@@ -203,6 +203,6 @@ class MeshStoryTest {
   }
 
   private static String network(LabNode node) throws IOException {
-    return SystemCommand.run(node.inside("sh", "-c", "nft list tables; ip link; ip rule"));
+    return Programs.output(node.inside("sh", "-c", "nft list tables; ip link; ip rule"));
   }
 }

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.chaos.fault.Catalogue;
 import dev.skein.chaos.fault.Site;
 import dev.skein.chaos.lab.Condition;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
 import java.io.IOException;
@@ -86,7 +86,7 @@ abstract class OverlayStory extends ContainerLabStory {
     Await.until(
         "the mesh answers",
         SOON,
-        () -> SystemCommand.run(lab.node("m1").inside("busybox", "wget", "-qO-", published)));
+        () -> Programs.output(lab.node("m1").inside("busybox", "wget", "-qO-", published)));
     assertThat(awaitAnswers()).isEqualTo(replicas);
   }
 
@@ -183,7 +183,7 @@ abstract class OverlayStory extends ContainerLabStory {
           var hostname = runningTask("side_vpn").substring(0, 12);
           assertThat(manager.ok(words("exec side_app sh -c ?", check)))
               .contains("shared", "99999", hostname + "\n" + hostname, "192.0.2.7");
-          assertThat(SystemCommand.run(lab.node("m1").inside("busybox", "wget", "-qO-", published)))
+          assertThat(Programs.output(lab.node("m1").inside("busybox", "wget", "-qO-", published)))
               .contains(hostname);
         });
   }
@@ -213,8 +213,7 @@ abstract class OverlayStory extends ContainerLabStory {
         "a forwarded port reaches a virtual IP",
         SOON,
         () ->
-            assertThat(
-                    SystemCommand.run(lab.node("m1").inside("busybox", "wget", "-qO-", forwarded)))
+            assertThat(Programs.output(lab.node("m1").inside("busybox", "wget", "-qO-", forwarded)))
                 .contains("forwarded"));
 
     var old = runningTask("side_app");

@@ -1,6 +1,6 @@
 package dev.skein.system.story;
 
-import dev.skein.cli.dev.SystemCommand;
+import dev.skein.host.process.Programs;
 import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
@@ -67,7 +67,7 @@ final class TutorialImages {
       throw new IOException("there is no %s: apt-get install %s".formatted(program, debianPackage));
     }
     var files = sandbox.directory().resolve(debianPackage);
-    var needed = LIBRARY.matcher(program + "\n" + SystemCommand.run("ldd", program));
+    var needed = LIBRARY.matcher(program + "\n" + Programs.output("ldd", program));
     while (needed.find()) {
       var copy = Path.of(files + needed.group());
       Files.createDirectories(copy.getParent());

@@ -3,9 +3,9 @@ package dev.skein.system.story;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.Isolation;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
@@ -47,7 +47,7 @@ final class TutorialMachines {
   /// Starts the machines and waits for their daemons. Call [#remove] also if this fails.
   void start() throws Exception {
     var sandbox = Sandbox.create(root.resolve("sandbox"));
-    SystemCommand.run("ip", "netns", "add", hub);
+    Programs.output("ip", "netns", "add", hub);
     ip(hub, "link add br0 up type bridge forward_delay 0");
     for (var node : nodes) {
       connect(node);
@@ -68,7 +68,7 @@ final class TutorialMachines {
 
   private void connect(DevNode node) throws IOException {
     var own = namespace(node);
-    SystemCommand.run("ip", "netns", "add", own);
+    Programs.output("ip", "netns", "add", own);
     ip(hub, "link add %s up master br0 type veth peer eth0 netns %s".formatted(node.name(), own));
     ip(own, "link set lo up");
     ip(own, "address add %s/24 dev eth0".formatted(node.address()));
@@ -76,7 +76,7 @@ final class TutorialMachines {
   }
 
   private static void ip(String namespace, String words) throws IOException {
-    SystemCommand.run(("ip -n " + namespace + " " + words).split(" "));
+    Programs.output(("ip -n " + namespace + " " + words).split(" "));
   }
 
   /// Writes the machine's command `skein`: this checkout's, in the machine's network.
@@ -157,7 +157,7 @@ final class TutorialMachines {
 
   private static void deleteNamespace(String name) throws IOException {
     if (Files.exists(Path.of("/run/netns", name))) {
-      SystemCommand.run("ip", "netns", "delete", name);
+      Programs.output("ip", "netns", "delete", name);
     }
   }
 }

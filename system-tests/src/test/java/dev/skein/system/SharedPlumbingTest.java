@@ -28,7 +28,7 @@ class SharedPlumbingTest {
   /// These classes stream a process's output, or supervise the process while it runs.
   private static final String PROCESS_SUPERVISORS =
       """
-      Conntrack DialStdio FileSystemFreeze JoinedCommand LabExercises LocalCopy ProcessCommand
+      Conntrack FileSystemFreeze JoinedCommand LabExercises LocalCopy PrivateMount ProcessCommand
       Receiver ResticProcess Scratch Sender SshChannel Tool Workspace
       """;
 

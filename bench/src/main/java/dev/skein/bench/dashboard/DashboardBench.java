@@ -4,10 +4,11 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
-import dev.skein.cli.dev.SystemCommand;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.RealTime;
 import dev.skein.host.process.MemoryUse;
+import dev.skein.host.process.Programs;
+import dev.skein.host.process.Subprocess;
+import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -87,7 +88,7 @@ public final class DashboardBench {
       anonymous.add(new MemoryUse(pid).anonymousBytes() / 1e6);
     }
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    var histogram = SystemCommand.run(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
+    var histogram = Programs.output(List.of(jcmd, "" + pid, "GC.class_histogram")).strip();
     var heap = Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
     Figures.print(
         what,
@@ -100,7 +101,7 @@ public final class DashboardBench {
       var sockets = List.of(empty.leader().socket(), large.manager.socket());
       var script = new ProcessBuilder("node", "bench/dashboard/page.mjs", LargeCluster.service(0));
       sockets.forEach(socket -> script.command().add(socket.toString()));
-      if (script.inheritIO().start().waitFor() != 0) {
+      if (!Subprocess.of(script.inheritIO().start()).await().succeeded()) {
         throw new IOException("the browser's part failed; it needs Node.js and Chromium");
       }
     }

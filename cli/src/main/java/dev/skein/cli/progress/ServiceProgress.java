@@ -5,7 +5,6 @@ import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.Times;
@@ -14,6 +13,9 @@ import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /// Asks the managers whether a service has converged, and shows their answers, until it has.
 public final class ServiceProgress {
@@ -52,76 +54,69 @@ public final class ServiceProgress {
       throws IOException {
     String id = request.getRef();
     ProgressView view = new ProgressView(context, id);
-    context.interrupts().arm();
     long firstAt = context.nanoTime();
-    long answeredAt = firstAt;
-    boolean verifying = false;
-    long verifyingSince = 0;
+    var verifyingSince = new AtomicReference<@Nullable Long>();
+    EngineClient.Change<ServiceConvergence> ask =
+        () -> {
+          long now = context.nanoTime();
+          long observed = now - Objects.requireNonNullElse(verifyingSince.get(), now);
+          request.setObserved(Times.proto(Duration.ofNanos(observed)));
+          return ask(client, request.build(), now - firstAt < SECOND_NANOS);
+        };
+    var poller =
+        Poller.armed(context, WAIT_MS * MS_NANOS, ask)
+            .toleratingSilence(SILENCE_NANOS_MAX, () -> {});
     boolean advised = false;
     long achievedMax = 0;
     long stalledNanos = 0;
-    for (int round = 0; ; round++) {
-      long begun = context.nanoTime();
-      long waitNanos = WAIT_MS * MS_NANOS;
-      request.setObserved(Times.proto(Duration.ofNanos(verifying ? begun - verifyingSince : 0)));
-      try {
-        ServiceConvergence answer = ask(client, request.build(), begun - firstAt < SECOND_NANOS);
-        long sinceLast = context.nanoTime() - answeredAt;
-        answeredAt += sinceLast;
-        if (!quiet) {
-          view.show(answer);
-        }
-        advised = advised || advise(context, client, answer);
-        switch (answer.getState()) {
-          case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE -> {
-            return ExitCode.SUCCESS;
-          }
-          case CONVERGENCE_STATE_FAILED -> {
-            context.printError(answer.getMessage());
-            return ExitCode.FAILURE;
-          }
-          case CONVERGENCE_STATE_VERIFYING -> {
-            verifyingSince = verifying ? verifyingSince : answeredAt;
-            verifying = true;
-            // Look again as soon as the monitoring period is over.
-            waitNanos =
-                Math.clamp(Times.duration(answer.getStableIn()).toNanos(), MS_NANOS, waitNanos);
-          }
-          default -> {
-            verifying = false;
-            String problem =
-                answer.getSlotsList().stream()
-                    .map(SlotProgress::getProblem)
-                    .filter(text -> !text.isEmpty())
-                    .findFirst()
-                    .orElse("");
-            stalledNanos += problem.isEmpty() ? 0 : sinceLast;
-            stalledNanos = answer.getAchievedTasks() > achievedMax ? 0 : stalledNanos;
-            achievedMax = Math.max(achievedMax, answer.getAchievedTasks());
-            if (stalledNanos > STALL_MINUTES_MAX * 60 * SECOND_NANOS) {
-              context.printError(
-                  "no progress for %d minutes: %s. The managers go on trying: see \"skein service explain %s\""
-                      .formatted(STALL_MINUTES_MAX, problem, id));
-              return ExitCode.UNKNOWN;
-            }
-            long waitMs = round < WAITS_MS.length ? WAITS_MS[round] : WAIT_MS;
-            // Judging 100,000 tasks takes a while: pause for as long, to spare the leader.
-            waitNanos = Math.max(waitMs * MS_NANOS, answeredAt - begun);
-          }
-        }
-      } catch (ApiException | UnreachableException e) {
-        // The managers are electing a leader, or the daemon restarts: the service's tasks continue.
-        boolean brief = context.nanoTime() - answeredAt < SILENCE_NANOS_MAX;
-        if (!brief || (e instanceof ApiException refusal && refusal.status() != 503)) {
-          throw e;
-        }
+    for (long previousAt = firstAt; poller.next(); previousAt = poller.answeredAt()) {
+      ServiceConvergence answer = poller.answer();
+      if (!quiet) {
+        view.show(answer);
       }
-      if (context.interrupts().await(waitNanos)) {
-        context.println("Operation continuing in background.");
-        context.println("Use `skein service ps " + id + "` to check progress.");
-        return ExitCode.SUCCESS;
+      advised = advised || advise(context, client, answer);
+      switch (answer.getState()) {
+        case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE -> {
+          return ExitCode.SUCCESS;
+        }
+        case CONVERGENCE_STATE_FAILED -> {
+          context.printError(answer.getMessage());
+          return ExitCode.FAILURE;
+        }
+        case CONVERGENCE_STATE_VERIFYING -> {
+          verifyingSince.compareAndSet(null, poller.answeredAt());
+          // Look again as soon as the monitoring period is over.
+          long left = Times.duration(answer.getStableIn()).toNanos();
+          poller.pauseOnce(Math.clamp(left, MS_NANOS, WAIT_MS * MS_NANOS));
+        }
+        default -> {
+          verifyingSince.set(null);
+          String problem =
+              answer.getSlotsList().stream()
+                  .map(SlotProgress::getProblem)
+                  .filter(text -> !text.isEmpty())
+                  .findFirst()
+                  .orElse("");
+          stalledNanos += problem.isEmpty() ? 0 : poller.answeredAt() - previousAt;
+          stalledNanos = answer.getAchievedTasks() > achievedMax ? 0 : stalledNanos;
+          achievedMax = Math.max(achievedMax, answer.getAchievedTasks());
+          if (stalledNanos > STALL_MINUTES_MAX * 60 * SECOND_NANOS) {
+            context.printError(
+                "no progress for %d minutes: %s. The managers go on trying: see \"skein service explain %s\""
+                    .formatted(STALL_MINUTES_MAX, problem, id));
+            return ExitCode.UNKNOWN;
+          }
+          if (poller.round() < WAITS_MS.length) {
+            poller.pauseOnce(WAITS_MS[poller.round()] * MS_NANOS);
+          }
+          poller.spareLeader();
+        }
       }
     }
+
+    context.println("Operation continuing in background.");
+    context.println("Use `skein service ps " + id + "` to check progress.");
+    return ExitCode.SUCCESS;
   }
 
   /// Tells the user of a local cluster without containers how to get one with them.

@@ -1,4 +1,4 @@
-/// Follows a service until it has converged.
+/// Follows the leader's work in a terminal: `Poller` waits, and `LiveLines` redraws.
 @NullMarked
 package dev.skein.cli.progress;
 

@@ -1,12 +1,11 @@
 package dev.skein.cli.command.capacity;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.NodePaths;
 import dev.skein.model.TaskStates;
 import dev.skein.model.UserText;
@@ -71,38 +70,38 @@ final class Emptying {
     if (plan.getMovesCount() > 0) {
       say("\nMoving node by node. To stop: skein swarm consolidate --stop");
     }
-    context.interrupts().arm();
-    int failures = 0;
+    var poller = Poller.armed(context, WAIT_NANOS, this::progress).toleratingOutages(PATIENCE);
     int sinceEnd = 0;
-    do {
-      try {
-        var now = rearrangement(client);
-        if (!now.getId().equals(plan.getId())) {
-          say("Another rearrangement was begun since.");
-          return ExitCode.FAILURE;
-        }
-        var nodes =
-            plan.getNodesList().stream()
-                .filter(node -> now.getEmptiedNodeIdsList().contains(node.getId()))
-                .toList();
-        look(nodes);
-        failures = 0;
-        boolean isDone = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
-        boolean areEmpty = left.values().stream().allMatch(String::isEmpty);
-        if (now.getState() == RearrangementState.REARRANGEMENT_STATE_STOPPED
-            || (isDone && (areEmpty || sinceEnd++ == PATIENCE))) {
-          say(Human.capital(UserText.oneLine(now.getMessage())) + ".");
-          conclude(nodes);
-          return isDone && areEmpty ? ExitCode.SUCCESS : ExitCode.FAILURE;
-        }
-      } catch (ApiException | UnreachableException e) {
-        if (failures++ == PATIENCE || (e instanceof ApiException api && api.status() != 503)) {
-          throw e;
-        }
+    while (poller.next()) {
+      var now = poller.answer();
+      if (!now.getId().equals(plan.getId())) {
+        say("Another rearrangement was begun since.");
+        return ExitCode.FAILURE;
       }
-    } while (!context.interrupts().await(WAIT_NANOS));
+      boolean isDone = now.getState() == RearrangementState.REARRANGEMENT_STATE_COMPLETED;
+      boolean areEmpty = left.values().stream().allMatch(String::isEmpty);
+      if (now.getState() == RearrangementState.REARRANGEMENT_STATE_STOPPED
+          || (isDone && (areEmpty || sinceEnd++ == PATIENCE))) {
+        say(Human.capital(UserText.oneLine(now.getMessage())) + ".");
+        conclude(emptied(now));
+        return isDone && areEmpty ? ExitCode.SUCCESS : ExitCode.FAILURE;
+      }
+    }
     say("Operation continuing in background. To stop it: skein swarm consolidate --stop");
     return ExitCode.SUCCESS;
+  }
+
+  private Rearrangement progress() throws IOException {
+    var now = rearrangement(client);
+    if (now.getId().equals(plan.getId())) {
+      look(emptied(now));
+    }
+    return now;
+  }
+
+  private List<PlannedNode> emptied(Rearrangement now) {
+    var ids = now.getEmptiedNodeIdsList();
+    return plan.getNodesList().stream().filter(node -> ids.contains(node.getId())).toList();
   }
 
   private void look(List<PlannedNode> nodes) throws IOException {

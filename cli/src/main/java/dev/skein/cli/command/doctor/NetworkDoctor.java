@@ -12,6 +12,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Networks;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// `skein network doctor`
@@ -99,16 +101,13 @@ public final class NetworkDoctor {
   private void examine(TrialNetwork trial, @Nullable String self) throws IOException {
     List<JsonElement> nodes = client.list("/nodes").asList();
     long able = nodes.stream().filter(node -> obstacle(node).isEmpty()).count();
-    Map<String, String> states;
-    do {
-      states = states(trial);
-    } while (running(states) < able && mayWait());
+    Map<String, String> states = await(() -> states(trial), now -> running(now) >= able);
     long senders = self == null ? running(states) : RUNNING.equals(states.get(self)) ? 1 : 0;
     long ways = senders * (running(states) - 1);
-    List<Finding> findings;
-    do {
-      findings = self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client);
-    } while (trial.own(findings).size() < ways && mayWait());
+    List<Finding> findings =
+        await(
+            () -> self == null ? DoctorCommand.ask(client) : TrialNetwork.findings(client),
+            now -> trial.own(now).size() >= ways);
     found.add(findings);
     if (trial.own(findings).size() < ways) {
       fail("other nodes", "not all were tested: a node did not hear of their tasks in time");
@@ -123,8 +122,11 @@ public final class NetworkDoctor {
     }
   }
 
-  private boolean mayWait() {
-    return context.nanoTime() - deadline < 0 && !context.interrupts().await(PAUSE_NANOS);
+  /// Returns the last answer, also after the deadline or `^C`.
+  private <T> T await(EngineClient.Change<T> request, Predicate<T> isFinal) throws IOException {
+    var poller = new Poller<>(context, PAUSE_NANOS, request).within(deadline - context.nanoTime());
+    var _ = poller.until(isFinal);
+    return poller.answer();
   }
 
   /// By node id: that a task runs there, or else the most telling state with its error.

@@ -13,9 +13,11 @@ import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.Poller;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /// `skein node promote` and `skein node demote`: both wait until the node has its new role.
@@ -121,37 +123,40 @@ final class NodeRoles {
       throws IOException {
     String id = Json.text(before, "ID");
     String earlier = Json.text(before, "ManagerProblem");
-    context.interrupts().arm();
-    for (int look = 0; look < LOOKS_MAX; look++) {
-      JsonObject node = new JsonObject();
-      try {
-        node = NodeLookup.get(client, id);
-      } catch (ApiException e) {
-        // 403: this daemon's node counts as a worker already.
-        if (e.status() != 503 && e.status() != 403) {
-          throw e;
-        }
-        if (!Json.flag(client.object("/info"), "Swarm.ControlAvailable")) {
-          return true; // This daemon's node is the demoted one.
-        }
-        // The managers are electing a leader.
+    var poller = Poller.armed(context, LOOK_NANOS, () -> look(client, id));
+    while (poller.round() + 1 < LOOKS_MAX) {
+      if (!poller.next()) {
+        return false;
       }
-      if (node.has("ID") && manager == (Json.at(node, "ManagerStatus") != null)) {
+      JsonObject node = poller.answer().orElse(null);
+      if (node == null || (node.has("ID") && manager == (Json.at(node, "ManagerStatus") != null))) {
         return true;
       }
       String problem = Json.text(node, "ManagerProblem");
-      boolean isNew = !problem.equals(earlier) || look >= LOOKS_UNTIL_TOLD_AGAIN;
+      boolean isNew = !problem.equals(earlier) || poller.round() >= LOOKS_UNTIL_TOLD_AGAIN;
       if (manager && !problem.isEmpty() && isNew) {
         throw new FailureException(
             "node %s did not become a manager: %s\nIt goes on trying; to give up: skein node demote %s"
                 .formatted(name, problem, name));
       }
-      if (context.interrupts().await(LOOK_NANOS)) {
-        return false;
-      }
     }
     throw new FailureException(
         "node %s is not a %s yet; it goes on trying. See: skein node inspect --pretty %s"
             .formatted(name, manager ? "manager" : "worker", name));
+  }
+
+  /// Returns the node, an object without fields during an election, or nothing if this daemon's own
+  /// node is the demoted one.
+  private static Optional<JsonObject> look(EngineClient client, String id) throws IOException {
+    try {
+      return Optional.of(NodeLookup.get(client, id));
+    } catch (ApiException e) {
+      // 403: this daemon's node counts as a worker already.
+      if (e.status() != 503 && e.status() != 403) {
+        throw e;
+      }
+      boolean isManager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
+      return isManager ? Optional.of(new JsonObject()) : Optional.empty();
+    }
   }
 }

@@ -17,6 +17,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.UserText;
 import java.io.IOException;
 import java.util.Map;
@@ -190,9 +191,9 @@ public final class Rebalance {
   private static int follow(
       CommandContext context, EngineClient client, String id, Consumer<String> say)
       throws IOException {
-    context.interrupts().arm();
-    while (true) {
-      JsonObject now = Json.object(client.object("/swarm"), "Rearrangement");
+    var poller = Poller.armed(context, WAIT_NANOS, () -> client.object("/swarm"));
+    while (poller.next()) {
+      JsonObject now = Json.object(poller.answer(), "Rearrangement");
       if (!Json.text(now, "ID").equals(id)) {
         say.accept("Another rearrangement was begun since.");
         return ExitCode.SUCCESS;
@@ -204,10 +205,8 @@ public final class Rebalance {
         end.accept(UserText.oneLine(Json.text(now, "Message")));
         return completed ? ExitCode.SUCCESS : ExitCode.FAILURE;
       }
-      if (context.interrupts().await(WAIT_NANOS)) {
-        say.accept("Operation continuing in background.");
-        return ExitCode.SUCCESS;
-      }
     }
+    say.accept("Operation continuing in background.");
+    return ExitCode.SUCCESS;
   }
 }

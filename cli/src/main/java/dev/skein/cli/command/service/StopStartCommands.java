@@ -11,6 +11,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.GoDuration;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.StackServiceState;
@@ -89,16 +90,25 @@ public final class StopStartCommands {
       StopStartRequest first)
       throws IOException {
     long timeout = Objects.requireNonNullElse(arguments.get("timeout", Long.class), TIMEOUT_NANOS);
-    var begun = context.nanoTime();
+    var request = first.toBuilder();
     var shown = new HashSet<String>();
-    context.interrupts().arm();
-    for (var request = first; ; request = first.toBuilder().clearRerun().build()) {
-      var answer =
-          new TypedClient(client)
-              .post(target.toString(), request, StopStartResponse.getDefaultInstance());
-      answer.getWarningsList().forEach(context::warn);
-      var open = new ArrayList<String>();
-      for (var service : answer.getServicesList()) {
+    var open = new ArrayList<String>();
+    var poller =
+        Poller.armed(
+                context,
+                PAUSE_NANOS,
+                () ->
+                    new TypedClient(client)
+                        .post(
+                            target.toString(),
+                            request.build(),
+                            StopStartResponse.getDefaultInstance()))
+            .within(timeout);
+    while (poller.next()) {
+      request.clearRerun();
+      open.clear();
+      poller.answer().getWarningsList().forEach(context::warn);
+      for (var service : poller.answer().getServicesList()) {
         var isDone = service.getState() == StackServiceState.STACK_SERVICE_STATE_DONE;
         var usual = isDone ? "started" : "waits for its tasks to be healthy";
         var line =
@@ -120,13 +130,11 @@ public final class StopStartCommands {
       if (open.isEmpty()) {
         return ExitCode.SUCCESS;
       }
-      var isLate = context.nanoTime() - begun > timeout;
-      if (isLate || context.interrupts().await(PAUSE_NANOS)) {
-        var why = isLate ? "Not done within " + GoDuration.format(timeout) : "Interrupted";
-        context.printError(
-            "%s: %s. Repeat the command to go on.".formatted(why, String.join("; ", open)));
-        return isLate ? ExitCode.FAILURE : ExitCode.UNKNOWN;
-      }
     }
+    var why =
+        poller.hasTimedOut() ? "Not done within " + GoDuration.format(timeout) : "Interrupted";
+    context.printError(
+        "%s: %s. Repeat the command to go on.".formatted(why, String.join("; ", open)));
+    return poller.hasTimedOut() ? ExitCode.FAILURE : ExitCode.UNKNOWN;
   }
 }

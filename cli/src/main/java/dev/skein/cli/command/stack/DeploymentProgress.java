@@ -1,17 +1,16 @@
 package dev.skein.cli.command.stack;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.progress.LiveLines;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.LetterCase;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -91,7 +90,7 @@ final class DeploymentProgress {
   }
 
   private int follow(DeployStackResponse begun) throws IOException {
-    context.interrupts().arm();
+
     var end = await(begun.getRevision(), begun.getChangesCount() == 0);
     if (end == null) {
       return interrupted();
@@ -133,14 +132,17 @@ final class DeploymentProgress {
   private @Nullable StackStatus await(long revision, boolean unchanged) throws IOException {
     var lines = new LiveLines(context);
     var target = Stacks.query(stack, "status").with("revision", revision).toString();
-    var answeredAt = context.nanoTime();
     var silent = unchanged;
     var said = new HashMap<String, Said>();
-    do {
-      var begun = context.nanoTime();
-      try {
-        var status = new TypedClient(client).get(target, StackStatus.getDefaultInstance());
-        answeredAt = context.nanoTime();
+    var poller =
+        Poller.armed(
+            context,
+            WAIT_NANOS,
+            () -> new TypedClient(client).get(target, StackStatus.getDefaultInstance()));
+    poller.toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
+    try {
+      while (poller.next()) {
+        var status = poller.answer();
         silent &= status.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
         if (!quiet && !silent) {
           lines.show(
@@ -151,23 +153,21 @@ final class DeploymentProgress {
         if (status.getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
           return status;
         }
-      } catch (ApiException | UnreachableException e) {
-        if (e instanceof ApiException refusal && refusal.status() != 503) {
-          throw e;
-        }
-        if (context.nanoTime() - answeredAt > SILENCE_NANOS_MAX) {
-          var _ = interrupted();
-          throw e;
-        }
-        // In a local cluster, the next client finds another manager.
-        client.close();
-        client = context.client();
+        poller.spareLeader();
       }
-      // Judging a large stack takes a while: pause for as long, to spare the leader.
-      if (context.interrupts().await(Math.max(WAIT_NANOS, answeredAt - begun))) {
-        return null;
+      return null;
+    } catch (IOException e) {
+      if (Poller.isOutage(e)) {
+        var _ = interrupted();
       }
-    } while (true);
+      throw e;
+    }
+  }
+
+  /// In a local cluster, the next client finds another manager.
+  private void reconnect() throws IOException {
+    client.close();
+    client = context.client();
   }
 
   /// For a terminal that is too low: the services that are done are only counted, and those that

@@ -8,6 +8,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.TaskStates;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Task;
@@ -49,10 +50,9 @@ final class StackRemoval {
             });
     context.interrupts().arm();
     for (var stack : arguments.is("detach") ? List.<String>of() : removed) {
-      while (hasLiveTasks(client, stack)) {
-        if (context.interrupts().await(WAIT_NANOS)) {
-          return code;
-        }
+      var poller = new Poller<>(context, WAIT_NANOS, () -> hasLiveTasks(client, stack));
+      if (!poller.until(hasLive -> !hasLive)) {
+        break;
       }
     }
     return code;

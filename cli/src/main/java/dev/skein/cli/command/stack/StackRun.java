@@ -18,6 +18,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
@@ -249,30 +250,31 @@ final class StackRun {
 
   /// Keeps the run alive until the condition holds.
   private void await(BooleanSupplier condition, long nanos, String awaited) throws IOException {
-    var begun = context.nanoTime();
+    var poller = new Poller<>(context, PAUSE_NANOS, () -> renew(false));
+    poller.startingWith(run).within(nanos);
     var told = "";
-    while (!condition.getAsBoolean()) {
-      var problem = run.getStatus().getErr();
-      if (context.nanoTime() - begun > nanos) {
-        throw new FailureException(
-            "Gave up waiting for %s after %s. %s"
-                .formatted(awaited, GoDuration.format(nanos), problem)
-                .strip());
+    while (poller.next()) {
+      if (condition.getAsBoolean()) {
+        return;
       }
+      var problem = run.getStatus().getErr();
       if (!problem.isEmpty() && !problem.equals(told) && !hasReached(TaskState.TASK_STATE_READY)) {
         told = problem;
         context.printError("Waiting for " + awaited + ": " + problem);
         context.err().flush();
       }
-      if (context.interrupts().await(PAUSE_NANOS)) {
-        throw new FailureException("Interrupted: the run is stopped and removed.");
-      }
-      renew(false);
     }
+    throw new FailureException(
+        poller.hasTimedOut()
+            ? "Gave up waiting for %s after %s. %s"
+                .formatted(awaited, GoDuration.format(nanos), run.getStatus().getErr())
+                .strip()
+            : "Interrupted: the run is stopped and removed.");
   }
 
-  private void renew(boolean start) throws IOException {
+  private RunStatus renew(boolean start) throws IOException {
     var target = "/skein/v1/runs/" + run.getId() + "/renew?start=" + start;
     run = new TypedClient(client).post(target, null, RunStatus.getDefaultInstance());
+    return run;
   }
 }

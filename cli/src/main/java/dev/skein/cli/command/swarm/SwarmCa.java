@@ -12,10 +12,10 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// `skein swarm ca`
 final class SwarmCa {
@@ -70,22 +70,20 @@ final class SwarmCa {
   /// @return false after `^C`
   private static boolean follow(CommandContext context, EngineClient client, boolean quiet)
       throws IOException {
-    context.interrupts().arm();
-    String shown = "";
-    for (String line = progress(client); line != null; line = progress(client)) {
-      if (!quiet && !line.equals(shown)) {
-        context.err().println(line);
-        shown = line;
+    var poller = Poller.armed(context, LOOK_AGAIN_NANOS, () -> progress(client));
+    for (String shown = ""; poller.next(); shown = poller.answer()) {
+      if (poller.answer().isEmpty()) {
+        return true;
       }
-      if (context.interrupts().await(LOOK_AGAIN_NANOS)) {
-        return false;
+      if (!quiet && !poller.answer().equals(shown)) {
+        context.err().println(poller.answer());
       }
     }
-    return true;
+    return false;
   }
 
-  /// What the rotation waits for; null once it is over.
-  private static @Nullable String progress(EngineClient client) throws IOException {
+  /// Returns what the rotation waits for; empty once it is over.
+  private static String progress(EngineClient client) throws IOException {
     try {
       JsonObject swarm = client.object("/swarm");
       boolean rotating = Json.flag(swarm, "RootRotationInProgress");
@@ -103,7 +101,7 @@ final class SwarmCa {
         }
       }
       if (behind.isEmpty()) {
-        return rotating ? "waiting for the leader" : null;
+        return rotating ? "waiting for the leader" : "";
       }
       return "waiting for "
           + (behind.size() > NODES_SHOWN ? behind.size() + " nodes, among them " : "")

@@ -16,6 +16,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.LiveLines;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.TextFile;
 import dev.skein.model.Times;
@@ -60,11 +61,6 @@ final class SwarmRecovery {
   private BackupContents contents = BackupContents.getDefaultInstance();
   private BackupProgress last = BackupProgress.getDefaultInstance();
   private LiveLines lines;
-
-  /// What the command still waits for: a sentence for each subject.
-  private interface Awaited {
-    Map<String, String> look() throws IOException;
-  }
 
   SwarmRecovery(CommandContext context, Arguments arguments, EngineClient client) {
     this.context = context;
@@ -212,17 +208,19 @@ final class SwarmRecovery {
     return waiting;
   }
 
-  private void await(Duration limit, Awaited awaited) throws IOException {
-    var began = context.nanoTime();
+  /// @param awaited returns a sentence for each subject that the command still waits for
+  private void await(Duration limit, EngineClient.Change<Map<String, String>> awaited)
+      throws IOException {
     lines = new LiveLines(context);
-    for (var left = awaited.look(); !left.isEmpty(); left = awaited.look()) {
-      lines.show(left);
-      if (context.nanoTime() - began > limit.toNanos() || context.interrupts().await(LOOK_NANOS)) {
-        throw new FailureException(
-            "The swarm is restored, but the wait for it has ended. Repeat this command to go on. "
-                + UserText.oneLine(String.join("; ", left.values())));
+    var poller = new Poller<>(context, LOOK_NANOS, awaited).within(limit.toNanos());
+    while (poller.next()) {
+      lines.show(poller.answer());
+      if (poller.answer().isEmpty()) {
+        return;
       }
     }
-    lines.show(Map.of());
+    throw new FailureException(
+        "The swarm is restored, but the wait for it has ended. Repeat this command to go on. "
+            + UserText.oneLine(String.join("; ", poller.answer().values())));
   }
 }

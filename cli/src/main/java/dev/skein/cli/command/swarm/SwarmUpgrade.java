@@ -15,6 +15,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Sha256;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.Cluster;
@@ -145,41 +146,45 @@ final class SwarmUpgrade {
     long patience =
         SILENT_TRIALS_MAX
             * Times.duration(begun.getTimeout()).plus(Times.duration(begun.getMonitor())).toNanos();
-    long heardAt = context.nanoTime();
-    context.interrupts().arm();
+    var poller = Poller.armed(context, LOOK_AGAIN_NANOS, () -> currentDuringRestarts(client));
+    poller.startingWith(begun).toleratingSilence(patience, client.untyped());
     String shown = "";
-    for (Upgrade now = begun; now.getId().equals(id); ) {
-      String message = now.getMessage();
-      boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
-      if (stopped && !arguments.is("stop")) {
-        context.err().println(message);
-        return ExitCode.FAILURE;
-      }
-      if (!message.equals(shown)) {
-        context.announce(message);
-        shown = message;
-      }
-      if (stopped
-          || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
-          || arguments.is("detach")) {
-        return ExitCode.SUCCESS;
-      }
-      if (context.interrupts().await(LOOK_AGAIN_NANOS)) {
-        context.err().println("The upgrade continues: see 'skein swarm upgrade'.");
-        return ExitCode.UNKNOWN;
-      }
-      try {
-        now = current(client);
-        heardAt = context.nanoTime();
-      } catch (UnreachableException | ApiException e) {
-        client.untyped().close();
-        if (context.nanoTime() - heardAt > patience) {
-          context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
+    try {
+      while (poller.next()) {
+        Upgrade now = poller.answer();
+        if (!now.getId().equals(id)) {
+          context.err().println("Another upgrade has begun: see 'skein swarm upgrade'.");
           return ExitCode.UNKNOWN;
         }
+        String message = now.getMessage();
+        boolean stopped = now.getState() == UpgradeState.UPGRADE_STATE_STOPPED;
+        if (stopped && !arguments.is("stop")) {
+          context.err().println(message);
+          return ExitCode.FAILURE;
+        }
+        if (!message.equals(shown)) {
+          context.announce(message);
+          shown = message;
+        }
+        if (stopped
+            || now.getState() == UpgradeState.UPGRADE_STATE_COMPLETED
+            || arguments.is("detach")) {
+          return ExitCode.SUCCESS;
+        }
       }
+      context.err().println("The upgrade continues: see 'skein swarm upgrade'.");
+    } catch (UnreachableException e) {
+      context.err().println(e.getMessage() + "\nRun 'skein swarm upgrade' on another manager.");
     }
-    context.err().println("Another upgrade has begun: see 'skein swarm upgrade'.");
     return ExitCode.UNKNOWN;
+  }
+
+  /// Takes any refusal for an outage.
+  private static Upgrade currentDuringRestarts(TypedClient client) throws IOException {
+    try {
+      return current(client);
+    } catch (ApiException e) {
+      throw new UnreachableException(String.valueOf(e.getMessage()), e);
+    }
   }
 }

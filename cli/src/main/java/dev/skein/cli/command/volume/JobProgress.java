@@ -1,16 +1,15 @@
 package dev.skein.cli.command.volume;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.TypedClient;
-import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.progress.LiveLines;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Times;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.VolumeJob;
@@ -93,14 +92,25 @@ final class JobProgress {
   private @Nullable VolumeJobStatus await(VolumeJobStatus begun) throws IOException {
     var lines = new LiveLines(context);
     var target = Query.of("/skein/v1/volume-jobs", begun.getJob().getId()).toString();
-    var status = begun;
-    var answeredAt = context.nanoTime();
-    var busyAt = answeredAt;
-    var shownAt = answeredAt;
+    var poller =
+        new Poller<>(
+            context,
+            WAIT_NANOS,
+            () ->
+                new TypedClient(client).get(target, VolumeJobList.getDefaultInstance()).getJobs(0));
+    poller.startingWith(begun).toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
+    var busyAt = poller.answeredAt();
+    var shownAt = busyAt;
     var shown = "";
-    while (!JobWords.hasEnded(status)
-        || (!JobWords.hasEnded(begun) && answeredAt - busyAt < afterEnd(status))) {
-      busyAt = JobWords.hasEnded(status) ? busyAt : answeredAt;
+    while (poller.next()) {
+      var status = poller.answer();
+      var answeredAt = poller.answeredAt();
+      if (!JobWords.hasEnded(status)) {
+        busyAt = answeredAt;
+      } else if (JobWords.hasEnded(begun) || answeredAt - busyAt >= afterEnd(status)) {
+        lines.show(Map.of());
+        break;
+      }
       var activity = JobWords.activity(status);
       if (!quiet
           && (context.terminal()
@@ -111,24 +121,14 @@ final class JobProgress {
         shown = activity;
         shownAt = answeredAt;
       }
-      if (context.interrupts().await(WAIT_NANOS)) {
-        return JobWords.hasEnded(status) ? status : null;
-      }
-      try {
-        status = new TypedClient(client).get(target, VolumeJobList.getDefaultInstance()).getJobs(0);
-        answeredAt = context.nanoTime();
-      } catch (ApiException | UnreachableException e) {
-        if ((e instanceof ApiException refusal && refusal.status() != 503)
-            || context.nanoTime() - answeredAt > SILENCE_NANOS_MAX) {
-          throw e;
-        }
-        // In a local cluster, the next client finds another manager.
-        client.close();
-        client = context.client();
-      }
     }
-    lines.show(Map.of());
-    return status;
+    return JobWords.hasEnded(poller.answer()) ? poller.answer() : null;
+  }
+
+  /// In a local cluster, the next client finds another manager.
+  private void reconnect() throws IOException {
+    client.close();
+    client = context.client();
   }
 
   /// How long to wait for what follows a job's end, in nanoseconds.

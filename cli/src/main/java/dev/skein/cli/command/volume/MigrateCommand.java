@@ -12,6 +12,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.Quantity;
 import dev.skein.model.TaskStates;
 import dev.skein.proto.v1.MigrateTaskRequest;
@@ -79,11 +80,17 @@ public final class MigrateCommand {
       context.println(arguments.is("dry-run") ? "Would replace " + what + "." : begun.getTaskId());
       return ExitCode.SUCCESS;
     }
-    context.interrupts().arm();
+
     var target = Query.of("/tasks", begun.getTaskId()).toString();
+    var poller =
+        Poller.armed(
+            context,
+            WAIT_NANOS,
+            () -> new TypedClient(client).get(target, Task.getDefaultInstance()));
+    var isInterrupted = context.interrupts().await(WAIT_NANOS);
     // The leader gives a replacement up after ten minutes.
-    while (!context.interrupts().await(WAIT_NANOS)) {
-      var task = new TypedClient(client).get(target, Task.getDefaultInstance());
+    while (!isInterrupted && poller.next()) {
+      var task = poller.answer();
       if (!TaskStates.isLive(task)) {
         var err = task.getStatus().getErr();
         throw new FailureException(

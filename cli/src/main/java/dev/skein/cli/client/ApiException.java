@@ -2,6 +2,7 @@ package dev.skein.cli.client;
 
 import java.io.IOException;
 import java.util.Optional;
+import java.util.Set;
 
 /// The daemon answered with an error.
 public final class ApiException extends IOException {
@@ -24,12 +25,23 @@ public final class ApiException extends IOException {
     return String.valueOf(getMessage()).contains("update out of sequence");
   }
 
-  /// A request's result; empty if the daemon answers "not found".
+  /// Returns whether the daemon is too old to have the request's route.
+  public boolean isUnknownRoute() {
+    return status == 404 && "page not found".equals(getMessage());
+  }
+
+  /// Returns a request's result; empty if the daemon answers "not found".
   public static <T> Optional<T> unlessMissing(EngineClient.Change<T> request) throws IOException {
+    return unless(Set.of(404), request);
+  }
+
+  /// Returns a request's result; empty if the daemon refuses with one of these statuses.
+  public static <T> Optional<T> unless(Set<Integer> statuses, EngineClient.Change<T> request)
+      throws IOException {
     try {
       return Optional.of(request.attempt());
     } catch (ApiException e) {
-      if (e.status != 404) {
+      if (!statuses.contains(e.status)) {
         throw e;
       }
       return Optional.empty();

@@ -74,6 +74,11 @@ public final class EngineClient implements Closeable {
     return this;
   }
 
+  /// Returns this client for calls with protobuf messages.
+  public TypedClient typed() {
+    return new TypedClient(this);
+  }
+
   /// The daemon's address.
   public Endpoint endpoint() {
     return connector.endpoint();

@@ -51,6 +51,11 @@ public final class Query {
     return value == null ? this : with(name, value.toString());
   }
 
+  /// Appends a parameter with the value 1 if it is on.
+  public Query withSwitch(String name, boolean isOn) {
+    return isOn ? with(name, 1) : this;
+  }
+
   /// Appends the version of an object as it was read: the daemon refuses to change another one.
   public Query version(JsonObject read) {
     return with("version", Json.number(read, "Version.Index", 0));

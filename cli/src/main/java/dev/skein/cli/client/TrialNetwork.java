@@ -16,7 +16,7 @@ public record TrialNetwork(String name) {
 
   /// The checks of the asked node.
   public static List<Finding> findings(EngineClient node) throws IOException {
-    return new TypedClient(node)
+    return node.typed()
         .get("/skein/v1/network-doctor", Diagnosis.getDefaultInstance())
         .getFindingsList();
   }

@@ -7,6 +7,8 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.format.Json;
 import dev.skein.model.Features;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Calls the API with protobuf messages. Calls fail as those of [EngineClient] do.
@@ -31,6 +33,18 @@ public record TypedClient(EngineClient untyped) {
                 : read(Json.parse(EngineClient.readText(response)), prototype));
   }
 
+  /// Fetches a message.
+  public <M extends Message> M get(Query target, M prototype) throws IOException {
+    return get(target.toString(), prototype);
+  }
+
+  /// Fetches a whole list.
+  public <M extends Message> List<M> list(String target, M prototype) throws IOException {
+    List<M> all = new ArrayList<>();
+    each(target, prototype, all::add);
+    return all;
+  }
+
   /// Reads a list one message at a time, without holding all of it in memory.
   public <M extends Message> void each(String target, M prototype, Json.Each<M> reader)
       throws IOException {
@@ -51,6 +65,12 @@ public record TypedClient(EngineClient untyped) {
     }
     JsonElement answer = untyped.post(target, request == null ? null : ProtoJson.toJson(request));
     return answer.isJsonNull() ? prototype : read(answer, prototype);
+  }
+
+  /// Sends a POST, as the other form does.
+  public <M extends Message> M post(Query target, @Nullable Message request, M prototype)
+      throws IOException {
+    return post(target.toString(), request, prototype);
   }
 
   /// Reads a message from a daemon's JSON.

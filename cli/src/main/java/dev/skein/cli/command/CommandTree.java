@@ -34,7 +34,6 @@ import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.CommandProvider;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.whoami.WhoamiCommand;
-import java.util.List;
 import java.util.ServiceLoader;
 import org.jspecify.annotations.Nullable;
 
@@ -45,53 +44,45 @@ final class CommandTree {
   static Group root() {
     return new Group(
         "A cluster manager: services on many nodes, kept running and reachable.",
-        List.of(
-            new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
-            new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
-            new Entry("network", "Manage networks", NetworkCommands::group),
-            new Entry("service", "Manage services", ServiceCommands::group),
-            new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
-            new Entry("route", "Show routes and their certificates", RouteCommands::group),
-            new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
-            new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
-            new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
-            new Entry("task", "Inspect and migrate tasks", TaskInspection::group),
-            new Entry("image", "Manage the images of this node", ImageCommands::group),
-            new Entry("user", "Manage users and their roles", UserCommands::group),
-            new Entry("token", "Manage the tokens of users", TokenCommands::group),
-            new Entry("context", "Manage names for daemons", ContextCommands::group),
-            new Entry("system", "Commands for other programs", DialStdio::group),
-            new Entry("login", "Log in to a registry", LoginCommands::login),
-            new Entry("logout", "Log out from a registry", LoginCommands::logout),
-            new Entry(
-                "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
-            new Entry(
-                "chaos",
-                "Inject faults and check the cluster",
-                () -> CommandTree.provided("chaos")),
-            new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf),
-            new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
-            new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
-            new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
-            new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
-            new Entry("stats", "Show what tasks use", Stats::everyTask),
-            new Entry("top", "Show what nodes and services use", Stats::cluster),
-            new Entry("usage", "Show what services and nodes have used", Usage::command),
-            new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
-            new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
-            new Entry("audit", "Show who changed what", AuditCommand::leaf),
-            new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
-            new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
-            new Entry(
-                "support-bundle",
-                "Pack logs, metrics and state, without secrets",
-                SupportBundle::leaf),
-            new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
-            new Entry(
-                "completion", "Print a completion script for a shell", CompletionCommand::leaf),
-            new Entry(
-                "daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
-            new Entry("whoami", "Run the sample service", WhoamiCommand::leaf)));
+        new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
+        new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
+        new Entry("network", "Manage networks", NetworkCommands::group),
+        new Entry("service", "Manage services", ServiceCommands::group),
+        new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
+        new Entry("route", "Show routes and their certificates", RouteCommands::group),
+        new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
+        new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
+        new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
+        new Entry("task", "Inspect and migrate tasks", TaskInspection::group),
+        new Entry("image", "Manage the images of this node", ImageCommands::group),
+        new Entry("user", "Manage users and their roles", UserCommands::group),
+        new Entry("token", "Manage the tokens of users", TokenCommands::group),
+        new Entry("context", "Manage names for daemons", ContextCommands::group),
+        new Entry("system", "Commands for other programs", DialStdio::group),
+        new Entry("login", "Log in to a registry", LoginCommands::login),
+        new Entry("logout", "Log out from a registry", LoginCommands::logout),
+        new Entry("dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
+        new Entry(
+            "chaos", "Inject faults and check the cluster", () -> CommandTree.provided("chaos")),
+        new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf),
+        new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
+        new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
+        new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
+        new Entry("logs", "Show what a service or task has printed", ServiceLogs::leaf),
+        new Entry("stats", "Show what tasks use", Stats::everyTask),
+        new Entry("top", "Show what nodes and services use", Stats::cluster),
+        new Entry("usage", "Show what services and nodes have used", Usage::command),
+        new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
+        new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
+        new Entry("audit", "Show who changed what", AuditCommand::leaf),
+        new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
+        new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
+        new Entry(
+            "support-bundle", "Pack logs, metrics and state, without secrets", SupportBundle::leaf),
+        new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
+        new Entry("completion", "Print a completion script for a shell", CompletionCommand::leaf),
+        new Entry("daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
+        new Entry("whoami", "Run the sample service", WhoamiCommand::leaf));
   }
 
   /// The replacement for a command that only Docker has, or null.

@@ -1,6 +1,7 @@
 package dev.skein.cli.command;
 
 import dev.skein.cli.command.system.VersionCommand;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command;
@@ -146,10 +147,14 @@ public final class Program {
     int max = leaf.argumentsMax();
     if (count < leaf.argumentsMin()) {
       throw new UsageException(
-          "requires at least " + plural(leaf.argumentsMin()) + ". " + Help.usage(path, leaf));
+          "requires at least "
+              + Human.count(leaf.argumentsMin(), "argument")
+              + ". "
+              + Help.usage(path, leaf));
     }
     if (count > max) {
-      String limit = max == 0 ? "accepts no arguments" : "requires at most " + plural(max);
+      String limit =
+          max == 0 ? "accepts no arguments" : "requires at most " + Human.count(max, "argument");
       throw new UsageException(
           "%s, \"%s\" is too many. %s"
               .formatted(limit, arguments.argument(max), Help.usage(path, leaf)));
@@ -167,9 +172,5 @@ public final class Program {
       }
     }
     return null;
-  }
-
-  private static String plural(int count) {
-    return count + (count == 1 ? " argument" : " arguments");
   }
 }

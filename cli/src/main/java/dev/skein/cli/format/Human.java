@@ -1,5 +1,7 @@
 package dev.skein.cli.format;
 
+import com.google.protobuf.Timestamp;
+import dev.skein.model.Times;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.time.DateTimeException;
@@ -58,6 +60,11 @@ public final class Human {
     return words(time, now) + " ago";
   }
 
+  /// Returns the time since a message's `time`.
+  public static String ago(Timestamp time, Instant now) {
+    return ago(Times.instant(time), now);
+  }
+
   /// The time between two instants: `5 minutes`, `about an hour`.
   public static String words(Instant from, Instant until) {
     String words = duration(until.getEpochSecond() - from.getEpochSecond());
@@ -97,6 +104,21 @@ public final class Human {
     return word.isEmpty()
         ? word
         : word.substring(0, 1).toUpperCase(Locale.ROOT) + word.substring(1);
+  }
+
+  /// Returns the last word of a constant: `USER_ROLE_VIEWER` is `viewer`.
+  public static String word(Enum<?> constant) {
+    return constant.name().substring(constant.name().lastIndexOf('_') + 1).toLowerCase(Locale.ROOT);
+  }
+
+  /// Returns a count with its noun: `1 task`, `2 tasks`.
+  public static String count(long count, String noun) {
+    return count + " " + noun + (count == 1 ? "" : "s");
+  }
+
+  /// Returns a digest in full, or else as a short id without its algorithm.
+  public static String digest(String digest, boolean full) {
+    return full ? digest : shortId(digest.substring(digest.indexOf(':') + 1));
   }
 
   /// An id as shown in tables: its first twelve characters.

@@ -6,12 +6,12 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.model.UserText;
 import dev.skein.template.Template;
-import dev.skein.template.TemplateException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -24,14 +24,31 @@ public final class Listing<T> {
   private final Map<String, String> headers = new LinkedHashMap<>();
   private final Map<String, Function<T, ?>> values = new LinkedHashMap<>();
   private final List<JsonObject> rows = new ArrayList<>();
-  private final String tableTemplate;
+  private final StringJoiner tableTemplate = new StringJoiner("\t");
   private final String idField;
 
-  /// @param tableTemplate the template for a line of the default table, without the word `table`
+  /// Starts a listing whose default table has its [#column]s.
+  ///
   /// @param idField the field that `--quiet` prints
-  public Listing(String tableTemplate, String idField) {
-    this.tableTemplate = tableTemplate;
+  public Listing(String idField) {
     this.idField = idField;
+  }
+
+  /// @param tableTemplate the template for a line of the default table, without the word `table`
+  public Listing(String tableTemplate, String idField) {
+    this(idField);
+    this.tableTemplate.add(tableTemplate);
+  }
+
+  /// Declares a [#field] that is also the next column of the default table.
+  public Listing<T> column(String name, String header, Function<T, ?> value) {
+    tableTemplate.add("{{." + name + "}}");
+    return field(name, header, value);
+  }
+
+  /// Declares a column whose header is its name in capitals.
+  public Listing<T> column(String name, Function<T, ?> value) {
+    return column(name, name.toUpperCase(Locale.ROOT), value);
   }
 
   /// Declares a field of the rows, with its column header.
@@ -48,9 +65,14 @@ public final class Listing<T> {
     return field(name, name.toUpperCase(Locale.ROOT), value);
   }
 
+  /// Appends an item's row.
+  public void add(T item) {
+    rows.add(row(item));
+  }
+
   /// Appends a row for each item.
   public Listing<T> addAll(Iterable<? extends T> items) {
-    items.forEach(item -> rows.add(row(item)));
+    items.forEach(this::add);
     return this;
   }
 
@@ -82,7 +104,7 @@ public final class Listing<T> {
   /// @throws TemplateException if the format is invalid
   public String render(@Nullable String format, boolean quiet) {
     if (format == null || format.isEmpty() || format.equals("table")) {
-      return quiet ? lines("{{." + idField + "}}") : table(tableTemplate);
+      return quiet ? lines("{{." + idField + "}}") : table(tableTemplate.toString());
     }
     if (format.equals("raw")) {
       StringBuilder raw = new StringBuilder();

@@ -3,6 +3,8 @@ package dev.skein.cli.framework;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.KeyValue;
+import dev.skein.model.Times;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -10,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -110,6 +113,25 @@ public final class Arguments {
     return values == null ? null : type.cast(values.getLast());
   }
 
+  /// Returns the option's number, or `fallback`.
+  public long number(String name, long fallback) {
+    return Objects.requireNonNullElse(get(name, Long.class), fallback);
+  }
+
+  /// Passes the option's nanoseconds to a message's setter, if the option was given.
+  public void copyDuration(String name, Consumer<com.google.protobuf.Duration> setter) {
+    all(name, Long.class).forEach(nanos -> setter.accept(Times.proto(Duration.ofNanos(nanos))));
+  }
+
+  /// Refuses empty values of these options: an unset shell variable must not become the default.
+  public void refuseEmpty(String... names) {
+    for (String name : names) {
+      if (all(name, Object.class).contains("")) {
+        throw new UsageException("the value of --" + name + " is empty");
+      }
+    }
+  }
+
   /// All values of a repeatable option, in order.
   public <T> List<T> all(String name, Class<T> type) {
     return options.getOrDefault(name, List.of()).stream().map(type::cast).toList();
@@ -143,6 +165,11 @@ public final class Arguments {
   /// The argument at an index.
   public String argument(int index) {
     return positional.get(index);
+  }
+
+  /// Returns the argument at an index, which names an object and may not be empty.
+  public String name(int index) throws FailureException {
+    return ForEachArgument.requireName(argument(index));
   }
 
   /// The number of arguments before `--`; -1 without `--`.

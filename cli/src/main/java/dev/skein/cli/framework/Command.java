@@ -21,13 +21,27 @@ public sealed interface Command {
     public Entry(String name, String summary, Supplier<Command> command) {
       this(name, List.of(), summary, command);
     }
+
+    /// Returns the entry `ls`, which is also called `list`.
+    public static Entry ls(String summary, Supplier<Command> command) {
+      return new Entry("ls", List.of("list"), summary, command);
+    }
+
+    /// Returns the entry `rm`, which is also called `remove`.
+    public static Entry rm(String summary, Supplier<Command> command) {
+      return new Entry("rm", List.of("remove"), summary, command);
+    }
   }
 
   /// A group of commands.
   ///
   /// @param description one sentence for the group's help
   /// @param entries its commands, in the order of the help
-  record Group(String description, List<Entry> entries) implements Command {}
+  record Group(String description, List<Entry> entries) implements Command {
+    public Group(String description, Entry... entries) {
+      this(description, List.of(entries));
+    }
+  }
 
   /// An [Action] with a client of the daemon, which is closed afterwards.
   @FunctionalInterface

@@ -1,5 +1,6 @@
 package dev.skein.cli.framework;
 
+import dev.skein.cli.value.KeyValue;
 import dev.skein.model.GoDuration;
 import java.util.List;
 import java.util.function.Function;
@@ -67,6 +68,16 @@ public record Flag(
   /// The same without a shorthand.
   public static Flag list(String name, String type, String description) {
     return list(name, (char) 0, type, description);
+  }
+
+  /// Returns a repeatable option whose values are [KeyValue]s.
+  public static Flag pairs(String name, char shorthand, String description) {
+    return list(name, shorthand, "list", description).reading(KeyValue::parse);
+  }
+
+  /// Returns the same without a shorthand.
+  public static Flag pairs(String name, String description) {
+    return pairs(name, (char) 0, description);
   }
 
   /// An option with a fixed set of values.

@@ -1,5 +1,6 @@
 package dev.skein.cli.framework;
 
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.UnreachableException;
 import java.io.IOException;
@@ -11,7 +12,19 @@ public final class ForEachArgument {
     void apply(String argument) throws IOException;
   }
 
+  /// The step for one argument of a command that calls the daemon.
+  public interface Call {
+    void apply(CommandContext context, Arguments arguments, EngineClient client, String argument)
+        throws IOException;
+  }
+
   private ForEachArgument() {}
+
+  /// Returns the action that makes a call for each of the command's arguments.
+  public static Command.ClientAction calling(Call call) {
+    return (context, arguments, client) ->
+        run(context, arguments.positional(), name -> call.apply(context, arguments, client, name));
+  }
 
   /// Returns the highest exit code of all steps.
   ///
@@ -41,16 +54,11 @@ public final class ForEachArgument {
 
   /// The action that removes objects below a path of the API, with `--force` if it is given.
   public static Command.ClientAction removing(String path) {
-    return (context, arguments, client) -> {
-      Step remove =
-          name -> {
-            Query query = Query.of(path, name);
-            context.warnOf(
-                client.delete(
-                    (arguments.is("force") ? query.with("force", "1") : query).toString()));
-            context.println(name);
-          };
-      return run(context, arguments.positional(), remove);
-    };
+    return calling(
+        (context, arguments, client, name) -> {
+          Query query = Query.of(path, name).withSwitch("force", arguments.is("force"));
+          context.warnOf(client.delete(query.toString()));
+          context.println(name);
+        });
   }
 }

@@ -2,7 +2,6 @@ package dev.skein.cli.image;
 
 import com.google.gson.JsonPrimitive;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.oci.PackedImage;
@@ -109,17 +108,13 @@ public final class ImagePublisher {
   /// Nodes that are down count too, or the loss of one could replace all tasks.
   private List<String> platformsOfNodes() throws IOException {
     if (nodePlatforms.isEmpty()) {
-      new TypedClient(client)
-          .each(
-              "/nodes",
-              Node.getDefaultInstance(),
-              node -> {
-                var platform = node.getDescription().getPlatform();
-                var architecture = platform.getArchitecture();
-                if (!architecture.isEmpty()) {
-                  nodePlatforms.add(platform.getOs() + "/" + architecture);
-                }
-              });
+      for (var node : client.typed().list("/nodes", Node.getDefaultInstance())) {
+        var platform = node.getDescription().getPlatform();
+        var architecture = platform.getArchitecture();
+        if (!architecture.isEmpty()) {
+          nodePlatforms.add(platform.getOs() + "/" + architecture);
+        }
+      }
     }
     if (nodePlatforms.isEmpty()) {
       throw new FailureException("no node has reported its platform yet: try again in a moment");

@@ -3,7 +3,6 @@ package dev.skein.cli.image;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -22,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Moves images between the daemon and the user's builder or files. A manager takes them into the
@@ -147,7 +147,7 @@ public final class ImageTransfers {
   }
 
   private String daemonsPlatform() throws IOException {
-    var version = new TypedClient(client).get("/version", VersionInfo.getDefaultInstance());
+    var version = client.typed().get("/version", VersionInfo.getDefaultInstance());
     return version.getOs() + "/" + version.getArch();
   }
 
@@ -156,15 +156,7 @@ public final class ImageTransfers {
   }
 
   private boolean isManager() throws IOException {
-    try {
-      var _ = uploads.missing(List.of());
-      return true;
-    } catch (ApiException e) {
-      if (e.status() != NOT_A_MANAGER) {
-        throw e;
-      }
-      return false;
-    }
+    return ApiException.unless(Set.of(NOT_A_MANAGER), () -> uploads.missing(List.of())).isPresent();
   }
 
   private void send(PackedImage image, boolean isManager) throws IOException {

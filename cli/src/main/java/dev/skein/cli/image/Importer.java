@@ -1,5 +1,6 @@
 package dev.skein.cli.image;
 
+import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.ArchiveWriter;
@@ -240,7 +241,7 @@ record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageN
     return new Result(
         settings.of(layers, Vms.labels(hardware)),
         List.of(
-            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s, with %d %s."
+            "%s --cpus %d --memory %s --firmware %s --disk-bus %s --network-card %s, with %s."
                 .formatted(
                     origin,
                     hardware.getCpus(),
@@ -248,8 +249,7 @@ record Importer(Scratch scratch, Activity activity, ImageImport settings, ImageN
                     Vms.name(hardware.getFirmware()),
                     Vms.name(hardware.getDiskBus()),
                     Vms.name(hardware.getNetworkCard()),
-                    disks.size(),
-                    disks.size() == 1 ? "disk" : "disks"),
+                    Human.count(disks.size(), "disk")),
             "Give these flags of \"service create\" to change that. Without --keep-disk, each start"
                 + " begins with the imported disks.",
             "Run it with: skein service create --name %1$s --vm --keep-disk %1$s %2$s"

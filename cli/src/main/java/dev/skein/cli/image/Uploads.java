@@ -49,7 +49,7 @@ final class Uploads {
       client.close();
     }
     usedAt = nanoTime.getAsLong();
-    return new TypedClient(client);
+    return client.typed();
   }
 
   /// The cluster's images, as of the first call after the last commit.

@@ -26,7 +26,7 @@ final class OlderDaemon {
       TypedClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
     String id = request.getRef();
     Service.Builder service =
-        client.get(Query.of("/services", id).toString(), Service.getDefaultInstance()).toBuilder();
+        client.get(Query.of("/services", id), Service.getDefaultInstance()).toBuilder();
     TaskSpec.Builder task = service.getSpecBuilder().getTaskTemplateBuilder();
     // Answers in Docker's format name only the image.
     if (task.getContainerSpec().getImage().equals(RuntimeKind.PROCESS.placeholderImage())) {

@@ -1,5 +1,6 @@
 package dev.skein.cli.progress;
 
+import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.ConvergenceRules;
 import dev.skein.proto.v1.ServiceConvergence;
@@ -7,7 +8,6 @@ import dev.skein.proto.v1.SlotProgress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 
 /// Shows a service's progress: on a terminal one line per slot, redrawn in place; elsewhere a new
@@ -75,18 +75,14 @@ final class ProgressView {
       case CONVERGENCE_STATE_VERIFYING -> {
         long seconds =
             progress.getStableIn().getSeconds() + Integer.signum(progress.getStableIn().getNanos());
-        String unit = seconds == 1 ? " second" : " seconds";
-        yield "Waiting " + seconds + unit + " to verify that tasks are stable...";
+        yield "Waiting " + Human.count(seconds, "second") + " to verify that tasks are stable...";
       }
       default -> "";
     };
   }
 
   private static String bar(SlotProgress slot) {
-    String state =
-        slot.hasState()
-            ? slot.getState().name().substring("TASK_STATE_".length()).toLowerCase(Locale.ROOT)
-            : "";
+    String state = slot.hasState() ? Human.word(slot.getState()) : "";
     StringBuilder text = new StringBuilder(state);
     text.repeat(' ', Math.max(0, STATE_WIDTH - text.length())).append(" [");
     int filled = BAR_WIDTH * (STAGES.indexOf(state) + 1) / STAGES.size();

@@ -4,7 +4,6 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.Times;
@@ -14,6 +13,7 @@ import dev.skein.proto.v1.SlotProgress;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -137,21 +137,20 @@ public final class ServiceProgress {
 
   private static ServiceConvergence ask(
       EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
-    TypedClient typed = new TypedClient(client);
+
     Query query = Query.of("/skein/v1/services", request.getRef()).path("/convergence");
     query.with("observedMs", Times.duration(request.getObserved()).toMillis());
     query.with("rollback", Boolean.toString(request.getRollback()));
     if (request.hasAfterRun()) {
       query.with("afterRun", request.getAfterRun());
     }
-    try {
-      return typed.get(query.toString(), ServiceConvergence.getDefaultInstance());
-    } catch (ApiException e) {
-      // An older daemon lacks the route, and an older leader the call.
-      if (e.status() != 404 && e.status() != 501) {
-        throw e;
-      }
-      return OlderDaemon.convergence(typed, request, justChanged);
-    }
+    // An older daemon lacks the route, and an older leader the call.
+    var answer =
+        ApiException.unless(
+            Set.of(404, 501),
+            () -> client.typed().get(query, ServiceConvergence.getDefaultInstance()));
+    return answer.isPresent()
+        ? answer.get()
+        : OlderDaemon.convergence(client.typed(), request, justChanged);
   }
 }

@@ -73,7 +73,7 @@ public final class ByUsage {
     }
     Double load = arguments.get("load", Double.class);
     query.withAny("loadFactor", load == null ? null : Csv.plain(load));
-    query.withAny("keepVolumes", arguments.is("keep-volumes") ? "1" : null);
+    query.withSwitch("keepVolumes", arguments.is("keep-volumes"));
     boolean apply = arguments.is("apply");
     JsonElement answer =
         apply
@@ -99,21 +99,17 @@ public final class ByUsage {
       return plan.getProblemsCount() == 0 ? ExitCode.SUCCESS : ExitCode.FAILURE;
     }
     PrintStream progress = format.equals("table") ? context.out() : context.err();
-    return new Emptying(context, new TypedClient(client), plan, progress).follow();
+    return new Emptying(context, client.typed(), plan, progress).follow();
   }
 
   /// Says which nodes a consolidation that was stopped leaves paused.
   public static void sayWhatStaysPaused(CommandContext context, EngineClient client)
       throws IOException {
-    var emptied = Emptying.rearrangement(new TypedClient(client)).getEmptiedNodeIdsList();
-    new TypedClient(client)
-        .each(
-            "/nodes",
-            Node.getDefaultInstance(),
-            node -> {
-              if (emptied.contains(node.getId()) && Emptying.isPaused(node)) {
-                context.println(Emptying.staysPaused(node.getDescription().getHostname()));
-              }
-            });
+    var emptied = Emptying.rearrangement(client.typed()).getEmptiedNodeIdsList();
+    for (var node : client.typed().list("/nodes", Node.getDefaultInstance())) {
+      if (emptied.contains(node.getId()) && Emptying.isPaused(node)) {
+        context.println(Emptying.staysPaused(node.getDescription().getHostname()));
+      }
+    }
   }
 }

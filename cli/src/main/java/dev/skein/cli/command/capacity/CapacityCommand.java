@@ -78,7 +78,7 @@ public final class CapacityCommand {
       context.out().println(Json.write(client.object(query.toString())));
       return ExitCode.SUCCESS;
     }
-    var report = new TypedClient(client).get(query.toString(), CapacityReport.getDefaultInstance());
+    var report = client.typed().get(query, CapacityReport.getDefaultInstance());
     var services = report.getServicesList();
     var nodes = report.getNodesList();
     PrintStream out = context.out();
@@ -122,10 +122,7 @@ public final class CapacityCommand {
     for (var row : changes) {
       context.println(row.getName() + ": reserving " + Cells.resources(row.getRecommended()));
       context.out().flush();
-      client
-          .change(() -> reserve(new TypedClient(client), row))
-          .getWarningsList()
-          .forEach(context::warn);
+      client.change(() -> reserve(client.typed(), row)).getWarningsList().forEach(context::warn);
       int result = ServiceProgress.follow(context, client, row.getId(), true);
       if (result != ExitCode.SUCCESS || context.interrupts().await(0)) {
         context.printError("The services after " + row.getName() + " were not changed.");
@@ -138,8 +135,7 @@ public final class CapacityCommand {
 
   private static UpdateWarnings reserve(TypedClient client, ServiceCapacity row)
       throws IOException {
-    var service =
-        client.get(Query.of("/services", row.getId()).toString(), Service.getDefaultInstance());
+    var service = client.get(Query.of("/services", row.getId()), Service.getDefaultInstance());
     var spec = service.getSpec().toBuilder();
     spec.getTaskTemplateBuilder()
         .getResourcesBuilder()
@@ -149,7 +145,7 @@ public final class CapacityCommand {
         Query.of("/services", row.getId())
             .path("/update")
             .with("version", service.getVersion().getIndex());
-    return client.post(update.toString(), spec.build(), UpdateWarnings.getDefaultInstance());
+    return client.post(update, spec.build(), UpdateWarnings.getDefaultInstance());
   }
 
   private static void printStackFiles(CommandContext context, List<ServiceCapacity> changes) {

@@ -109,15 +109,13 @@ final class Emptying {
       return;
     }
     var found = new HashMap<String, String>();
-    client.each(
-        "/nodes",
-        Node.getDefaultInstance(),
-        node ->
-            node.getVolumeClaimsList().stream()
-                .filter(claim -> isToMove(node.getId(), claim))
-                .forEach(
-                    claim ->
-                        found.put(node.getId(), "the " + NodePaths.describe(claim.getVolume()))));
+    for (var node : client.list("/nodes", Node.getDefaultInstance())) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (isToMove(node.getId(), claim)) {
+          found.put(node.getId(), "the " + NodePaths.describe(claim.getVolume()));
+        }
+      }
+    }
     var replicas = new HashMap<String, Integer>();
     var ids = nodes.stream().map(PlannedNode::getId).toList();
     client.each(
@@ -133,7 +131,7 @@ final class Emptying {
             withGlobalTasks.add(task.getNodeId());
           }
         });
-    replicas.forEach((id, count) -> found.put(id, count + (count == 1 ? " replica" : " replicas")));
+    replicas.forEach((id, count) -> found.put(id, Human.count(count, "replica")));
     for (var node : nodes) {
       String has = found.getOrDefault(node.getId(), "");
       if (!has.equals(left.put(node.getId(), has))) {

@@ -23,7 +23,6 @@ import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.progress.ServiceProgress;
-import dev.skein.cli.value.KeyValue;
 import dev.skein.model.TextFile;
 import dev.skein.model.UserText;
 import java.io.IOException;
@@ -69,13 +68,12 @@ public enum ConfigCommands {
   public Group group() {
     return new Group(
         worded("Manage {noun}s: small files that the swarm gives to tasks"),
-        List.of(
-            new Entry("create", worded("Create a {noun} from a file"), this::create),
-            new Entry(
-                "update", worded("Replace a {noun}'s data and update its services"), this::update),
-            new Entry("ls", List.of("list"), worded("List the {noun}s"), this::ls),
-            new Entry("inspect", worded("Show everything about {noun}s"), this::inspect),
-            new Entry("rm", List.of("remove"), worded("Remove {noun}s"), this::rm)));
+        new Entry("create", worded("Create a {noun} from a file"), this::create),
+        new Entry(
+            "update", worded("Replace a {noun}'s data and update its services"), this::update),
+        Entry.ls(worded("List the {noun}s"), this::ls),
+        new Entry("inspect", worded("Show everything about {noun}s"), this::inspect),
+        Entry.rm(worded("Remove {noun}s"), this::rm));
   }
 
   private Leaf create() {
@@ -83,8 +81,7 @@ public enum ConfigCommands {
             worded("[OPTIONS] {NOUN} FILE|-"),
             worded("Create a {noun} from a file or standard input."))
         .flags(
-            Flag.list("label", 'l', "list", worded("Label of the {noun} (KEY=VALUE)"))
-                .reading(KeyValue::parse),
+            Flag.pairs("label", 'l', worded("Label of the {noun} (KEY=VALUE)")),
             Flag.choice("template-driver", "Expand the data as a template for each task", "golang"))
         .examples(
             worded("skein {noun} create {name} ./{name}"),
@@ -191,13 +188,13 @@ public enum ConfigCommands {
   private int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     Listing<JsonElement> listing =
-        new Listing<JsonElement>("{{.ID}}\t{{.Name}}\t{{.CreatedAt}}\t{{.UpdatedAt}}", "ID")
-            .field("ID", config -> Json.text(config, "ID"))
-            .field("Name", config -> Json.text(config, "Spec.Name"))
-            .field("CreatedAt", "CREATED", config -> ago(config, "CreatedAt", context.now()))
-            .field("UpdatedAt", "UPDATED", config -> ago(config, "UpdatedAt", context.now()))
+        new Listing<JsonElement>("ID")
+            .column("ID", config -> Json.text(config, "ID"))
+            .column("Name", config -> Json.text(config, "Spec.Name"))
+            .column("CreatedAt", "CREATED", config -> ago(config, "CreatedAt", context.now()))
+            .column("UpdatedAt", "UPDATED", config -> ago(config, "UpdatedAt", context.now()))
             .field("Labels", config -> String.join(",", Json.pairs(config, "Spec.Labels")));
-    client.each(Filters.target(path(), arguments), config -> listing.addRow(listing.row(config)));
+    client.each(Filters.target(path(), arguments), listing::add);
     return Filters.print(context, arguments, listing);
   }
 

@@ -17,6 +17,7 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.Inspection;
@@ -50,14 +51,13 @@ public final class ContextCommands {
   public static Group group() {
     return new Group(
         "Manage contexts: names for the daemons that you talk to",
-        List.of(
-            new Entry("create", "Create a context", ContextCommands::create),
-            new Entry("ls", List.of("list"), "List contexts", ContextCommands::list),
-            new Entry("use", "Choose the context for later commands", ContextCommands::use),
-            new Entry("show", "Print the current context's name", ContextCommands::show),
-            new Entry("inspect", "Show contexts in detail", ContextCommands::inspect),
-            new Entry("update", "Change a context", ContextCommands::update),
-            new Entry("rm", List.of("remove"), "Remove contexts", ContextCommands::remove)));
+        new Entry("create", "Create a context", ContextCommands::create),
+        Entry.ls("List contexts", ContextCommands::list),
+        new Entry("use", "Choose the context for later commands", ContextCommands::use),
+        new Entry("show", "Print the current context's name", ContextCommands::show),
+        new Entry("inspect", "Show contexts in detail", ContextCommands::inspect),
+        new Entry("update", "Change a context", ContextCommands::update),
+        Entry.rm("Remove contexts", ContextCommands::remove));
   }
 
   private static Leaf create() {
@@ -205,8 +205,7 @@ public final class ContextCommands {
                       .field("DockerEndpoint", "DOCKER ENDPOINT", Row::host)
                       .field("Error", Row::error)
                       .addAll(names.stream().map(name -> row(context, name)).toList());
-              context.out().print(listing.render(arguments.text("format"), arguments.is("quiet")));
-              return ExitCode.SUCCESS;
+              return Filters.print(context, arguments, listing);
             });
   }
 

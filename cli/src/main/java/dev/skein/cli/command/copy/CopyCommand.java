@@ -2,7 +2,6 @@ package dev.skein.cli.command.copy;
 
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.stack.StackTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -24,7 +23,6 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -95,14 +93,13 @@ public final class CopyCommand {
     }
     request
         .setInward(to != null)
-        .setNode(Objects.requireNonNullElse(arguments.text("node"), ""))
+        .setNode(arguments.text("node", ""))
         .setOldCopy(arguments.is("old"));
     if (client.endpoint() instanceof Endpoint.Tcp) {
       NativeCrypto.use();
     }
     var copy =
-        new TypedClient(client)
-            .post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
+        client.typed().post("/skein/v1/copies", request.build(), CreatedCopy.getDefaultInstance());
     var transfer = new CopyTransfer(context, client, copy);
     try (var root = PinnedFile.open(Path.of("/"))) {
       var tree = new ConfinedTree(root);

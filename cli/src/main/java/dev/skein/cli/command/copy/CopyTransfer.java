@@ -2,7 +2,6 @@ package dev.skein.cli.command.copy;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -102,8 +101,7 @@ final class CopyTransfer {
     }
     if (failure.get().isEmpty()) {
       var end =
-          new TypedClient(client)
-              .get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
+          client.typed().get("/exec/" + copy.getId() + "/json", ExecInfo.getDefaultInstance());
       fail(end.hasExitCode() && end.getExitCode() == 0 ? "" : "the connection broke");
     }
     if (!failure.get().isEmpty()) {

@@ -2,7 +2,6 @@ package dev.skein.cli.command.doctor;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.Arguments;
@@ -84,7 +83,7 @@ public final class DoctorCommand {
   /// The daemon's findings.
   static List<Finding> ask(EngineClient client) throws IOException {
     return ApiException.unlessMissing(
-            () -> new TypedClient(client).get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
+            () -> client.typed().get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
         .orElseThrow(
             () ->
                 new FailureException(

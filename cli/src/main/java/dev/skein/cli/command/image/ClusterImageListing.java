@@ -2,7 +2,6 @@ package dev.skein.cli.command.image;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -10,7 +9,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.proto.v1.StoredImageList;
 import java.io.IOException;
@@ -29,27 +27,23 @@ final class ClusterImageListing {
     }
     boolean full = arguments.is("no-trunc") || arguments.is("digests");
     Listing<Row> listing =
-        new Listing<Row>(
-                "{{.Name}}\t{{.Digest}}\t{{.Size}}\t{{.Copies}}\t{{.Holders}}\t{{.PushedSince}}",
-                "Digest")
-            .field("Name", Row::name)
-            .field("Digest", row -> digest(row.image(), full))
-            .field("Size", row -> Human.bytes(row.image().getSize()))
-            .field("Copies", row -> row.image().getHoldersCount())
-            .field("Holders", row -> String.join(",", row.image().getHoldersList()))
-            .field(
+        new Listing<Row>("Digest")
+            .column("Name", Row::name)
+            .column("Digest", row -> Human.digest(row.image().getDigest(), full))
+            .column("Size", row -> Human.bytes(row.image().getSize()))
+            .column("Copies", row -> row.image().getHoldersCount())
+            .column("Holders", row -> String.join(",", row.image().getHoldersList()))
+            .column(
                 "PushedSince",
                 "PUSHED",
-                row -> Human.ago(Times.instant(row.image().getCreatedAt()), context.now()));
+                row -> Human.ago(row.image().getCreatedAt(), context.now()));
     StoredImageList all =
         ofNewDaemon(
-            () ->
-                new TypedClient(client)
-                    .get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+            () -> client.typed().get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     for (StoredImage image : all.getImagesList()) {
       for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
         if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {
-          listing.addRow(listing.row(new Row(image, name)));
+          listing.add(new Row(image, name));
         }
       }
     }
@@ -61,11 +55,6 @@ final class ClusterImageListing {
     return ApiException.unlessMissing(request)
         .orElseThrow(
             () -> new FailureException("The daemon is too old for --cluster: upgrade it."));
-  }
-
-  private static String digest(StoredImage image, boolean full) {
-    String digest = image.getDigest();
-    return full ? digest : Human.shortId(digest.substring(digest.indexOf(':') + 1));
   }
 
   private static boolean matches(String name, String asked) {

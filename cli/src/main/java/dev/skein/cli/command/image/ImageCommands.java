@@ -44,21 +44,19 @@ public final class ImageCommands {
   public static Group group() {
     return new Group(
         "Manage the images of this node and of the cluster",
-        List.of(
-            new Entry("ls", List.of("list"), "List the images", ImageCommands::ls),
-            new Entry("pull", "Download an image from a registry", ImageCommands::pull),
-            new Entry(
-                "push", "Copy an image from your builder to the cluster", TransferCommands::push),
-            new Entry("load", "Load images from an archive", TransferCommands::load),
-            new Entry(
-                "import",
-                "Make an image of a root file system or a virtual machine",
-                TransferCommands::importFiles),
-            new Entry("tag", "Give an image another name", TransferCommands::tag),
-            new Entry("save", "Write images to an archive", TransferCommands::save),
-            new Entry("inspect", "Show everything about images", ImageCommands::inspect),
-            new Entry("rm", List.of("remove"), "Remove images", ImageCommands::rm),
-            new Entry("prune", "Remove unused images", ImageCommands::prune)));
+        Entry.ls("List the images", ImageCommands::ls),
+        new Entry("pull", "Download an image from a registry", ImageCommands::pull),
+        new Entry("push", "Copy an image from your builder to the cluster", TransferCommands::push),
+        new Entry("load", "Load images from an archive", TransferCommands::load),
+        new Entry(
+            "import",
+            "Make an image of a root file system or a virtual machine",
+            TransferCommands::importFiles),
+        new Entry("tag", "Give an image another name", TransferCommands::tag),
+        new Entry("save", "Write images to an archive", TransferCommands::save),
+        new Entry("inspect", "Show everything about images", ImageCommands::inspect),
+        Entry.rm("Remove images", ImageCommands::rm),
+        new Entry("prune", "Remove unused images", ImageCommands::prune));
   }
 
   private static Leaf ls() {
@@ -106,7 +104,7 @@ public final class ImageCommands {
       List<String> tags = Json.texts(image, "RepoTags");
       List<String> names = tags.isEmpty() ? Json.texts(image, "RepoDigests") : tags;
       for (String name : names.isEmpty() ? List.of("<none>:<none>") : names) {
-        listing.addRow(listing.row(new Named(image, name)));
+        listing.add(new Named(image, name));
       }
     }
     return Filters.print(context, arguments, listing);
@@ -123,8 +121,7 @@ public final class ImageCommands {
     }
 
     String id(boolean full) {
-      String id = Json.text(image, "Id");
-      return full ? id : Human.shortId(id.substring(id.indexOf(':') + 1));
+      return Human.digest(Json.text(image, "Id"), full);
     }
 
     Instant created() {
@@ -209,19 +206,14 @@ public final class ImageCommands {
         .flags(Flag.bool("force", 'f', "Also if a service names it, or it has several tags"))
         .naming(Naming.IMAGES)
         .examples("skein image rm nginx:1.27")
-        .calls(REMOVAL_SECONDS, ImageCommands::remove);
+        .calls(REMOVAL_SECONDS, ForEachArgument.calling(ImageCommands::remove));
   }
 
-  private static int remove(CommandContext context, Arguments arguments, EngineClient client)
+  private static void remove(
+      CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
-    String force = Boolean.toString(arguments.is("force"));
-    return ForEachArgument.run(
-        context,
-        arguments.positional(),
-        name -> {
-          String target = Query.of("/images", name).with("force", force).toString();
-          printSteps(context, client.delete(target).getAsJsonArray());
-        });
+    Query query = Query.of("/images", name).with("force", Boolean.toString(arguments.is("force")));
+    printSteps(context, client.delete(query.toString()).getAsJsonArray());
   }
 
   private static void printSteps(CommandContext context, JsonArray steps) {

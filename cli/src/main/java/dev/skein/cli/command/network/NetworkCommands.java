@@ -24,6 +24,7 @@ import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 
 /// `skein network …`
 public final class NetworkCommands {
@@ -33,13 +34,12 @@ public final class NetworkCommands {
   public static Group group() {
     return new Group(
         "Manage networks, in which services find each other",
-        List.of(
-            new Entry("create", "Create an overlay network", NetworkCreate::leaf),
-            new Entry("ls", List.of("list"), "List the networks", NetworkCommands::ls),
-            new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
-            new Entry("rm", List.of("remove"), "Remove networks", NetworkCommands::rm),
-            new Entry("prune", "Remove all unused networks", NetworkCommands::prune),
-            new Entry("doctor", "Test the networks from node to node", NetworkDoctor::leaf)));
+        new Entry("create", "Create an overlay network", NetworkCreate::leaf),
+        Entry.ls("List the networks", NetworkCommands::ls),
+        new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
+        Entry.rm("Remove networks", NetworkCommands::rm),
+        new Entry("prune", "Remove all unused networks", NetworkCommands::prune),
+        new Entry("doctor", "Test the networks from node to node", NetworkDoctor::leaf));
   }
 
   private static Leaf ls() {
@@ -54,11 +54,11 @@ public final class NetworkCommands {
       throws IOException {
     boolean full = arguments.is("no-trunc");
     Listing<JsonElement> listing =
-        new Listing<JsonElement>("{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}", "ID")
-            .field("ID", "NETWORK ID", network -> Human.id(Json.text(network, "Id"), full))
-            .field("Name", network -> Json.text(network, "Name"))
-            .field("Driver", network -> Json.text(network, "Driver"))
-            .field("Scope", network -> Json.text(network, "Scope"))
+        new Listing<JsonElement>("ID")
+            .column("ID", "NETWORK ID", network -> Human.id(Json.text(network, "Id"), full))
+            .column("Name", network -> Json.text(network, "Name"))
+            .column("Driver", network -> Json.text(network, "Driver"))
+            .column("Scope", network -> Json.text(network, "Scope"))
             .field("IPv6", network -> Json.text(network, "EnableIPv6"))
             .field("Internal", network -> Json.text(network, "Internal"))
             .field("Labels", network -> String.join(",", Json.pairs(network, "Labels")))
@@ -115,24 +115,15 @@ public final class NetworkCommands {
         .flags(Flag.bool("force", 'f', "Do not fail if a network does not exist"))
         .naming(Naming.NETWORKS)
         .examples("skein network rm backend")
-        .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> remove(context, client, name, arguments.is("force"))));
+        .calls(ForEachArgument.calling(NetworkCommands::remove));
   }
 
   private static void remove(
-      CommandContext context, EngineClient client, String name, boolean force) throws IOException {
-    try {
-      client.delete(Query.of("/networks", name).toString());
-      context.println(name);
-    } catch (ApiException e) {
-      if (!force || e.status() != 404) {
-        throw e;
-      }
-    }
+      CommandContext context, Arguments arguments, EngineClient client, String name)
+      throws IOException {
+    Set<Integer> ignored = arguments.is("force") ? Set.of(404) : Set.of();
+    ApiException.unless(ignored, () -> client.delete(Query.of("/networks", name).toString()))
+        .ifPresent(_ -> context.println(name));
   }
 
   private static Leaf prune() {

@@ -29,16 +29,13 @@ final class NetworkCreate {
             Flag.list("subnet", "cidr", "Subnet, or several; by default from the swarm's pool"),
             Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
             Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
-            Flag.list("aux-address", "list", "Address that no task gets (NAME=IP)")
-                .reading(KeyValue::parse),
+            Flag.pairs("aux-address", "Address that no task gets (NAME=IP)"),
             Flag.bool("attachable", "Let one-off containers join"),
             Flag.bool("internal", "Give tasks no way out of the swarm"),
             Flag.bool("ingress", "Create the network of the routing mesh"),
             Flag.bool("ipv6", "Give tasks an IPv6 address too"),
-            Flag.list("label", "list", "Label of the network (KEY=VALUE)").reading(KeyValue::parse),
-            Flag.list(
-                    "opt", 'o', "list", "Option: encrypted, or com.docker.network.driver.mtu=BYTES")
-                .reading(KeyValue::parse))
+            Flag.pairs("label", "Label of the network (KEY=VALUE)"),
+            Flag.pairs("opt", 'o', "Option: encrypted, or com.docker.network.driver.mtu=BYTES"))
         .examples(
             "skein network create backend",
             "skein network create --attachable --subnet 10.20.0.0/16 proxy",

@@ -20,7 +20,6 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.util.List;
 
@@ -31,16 +30,15 @@ public final class NodeCommands {
   public static Group group() {
     return new Group(
         "Manage the nodes of a swarm",
-        List.of(
-            new Entry("ls", List.of("list"), "List the nodes", NodeListing::leaf),
-            new Entry("inspect", "Show everything about nodes", NodeInspection::leaf),
-            new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
-            new Entry("top", "Show what nodes and their tasks use", Stats::node),
-            new Entry("promote", "Make nodes managers", NodeRoles::promote),
-            new Entry("demote", "Make managers workers", NodeRoles::demote),
-            new Entry("lead", "Make a manager the leader", NodeCommands::lead),
-            new Entry("update", "Change a node", NodeCommands::update),
-            new Entry("rm", List.of("remove"), "Remove nodes from the swarm", NodeCommands::rm)));
+        Entry.ls("List the nodes", NodeListing::leaf),
+        new Entry("inspect", "Show everything about nodes", NodeInspection::leaf),
+        new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
+        new Entry("top", "Show what nodes and their tasks use", Stats::node),
+        new Entry("promote", "Make nodes managers", NodeRoles::promote),
+        new Entry("demote", "Make managers workers", NodeRoles::demote),
+        new Entry("lead", "Make a manager the leader", NodeCommands::lead),
+        new Entry("update", "Change a node", NodeCommands::update),
+        Entry.rm("Remove nodes from the swarm", NodeCommands::rm));
   }
 
   static Leaf ps() {
@@ -105,8 +103,7 @@ public final class NodeCommands {
                 .byDefault("10m"),
             Flag.bool("move-volumes", "Let this drain move replicas together with their volumes"),
             Flag.choice("role", "Role of the node", "worker", "manager"),
-            Flag.list("label-add", "list", "Add or change a label (KEY=VALUE)")
-                .reading(KeyValue::parse),
+            Flag.pairs("label-add", "Add or change a label (KEY=VALUE)"),
             Flag.list("label-rm", "list", "Remove a label by its key"),
             Confirmation.FORCE,
             SwarmCommands.EPHEMERAL,

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /// `skein node promote` and `skein node demote`: both wait until the node has its new role.
@@ -148,15 +149,10 @@ final class NodeRoles {
   /// Returns the node, an object without fields during an election, or nothing if this daemon's own
   /// node is the demoted one.
   private static Optional<JsonObject> look(EngineClient client, String id) throws IOException {
-    try {
-      return Optional.of(NodeLookup.get(client, id));
-    } catch (ApiException e) {
-      // 403: this daemon's node counts as a worker already.
-      if (e.status() != 503 && e.status() != 403) {
-        throw e;
-      }
-      boolean isManager = Json.flag(client.object("/info"), "Swarm.ControlAvailable");
-      return isManager ? Optional.of(new JsonObject()) : Optional.empty();
-    }
+    // 403: this daemon's node counts as a worker already.
+    var node = ApiException.unless(Set.of(503, 403), () -> NodeLookup.get(client, id));
+    boolean isElecting =
+        node.isEmpty() && Json.flag(client.object("/info"), "Swarm.ControlAvailable");
+    return isElecting ? Optional.of(new JsonObject()) : node;
   }
 }

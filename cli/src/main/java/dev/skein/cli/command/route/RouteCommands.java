@@ -1,9 +1,7 @@
 package dev.skein.cli.command.route;
 
 import com.google.protobuf.Message;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
@@ -18,7 +16,6 @@ import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteRoot;
 import dev.skein.proto.v1.RouteSummary;
 import java.io.IOException;
-import java.util.List;
 
 /// `skein route …`
 public final class RouteCommands {
@@ -29,9 +26,8 @@ public final class RouteCommands {
   public static Group group() {
     return new Group(
         "Show the routes by host name and their certificates",
-        List.of(
-            new Entry("ls", List.of("list"), "List the routes", RouteCommands::ls),
-            new Entry("ca", "Print the root of the internal certificates", RouteCommands::ca)));
+        Entry.ls("List the routes", RouteCommands::ls),
+        new Entry("ca", "Print the root of the internal certificates", RouteCommands::ca));
   }
 
   private static Leaf ls() {
@@ -48,12 +44,11 @@ public final class RouteCommands {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var listing =
-        new Listing<RouteSummary>(
-                "{{.Route}}\t{{.Service}}\t{{.Replicas}}\t{{.Certificate}}", "Route")
-            .field("Route", route -> route.getHost() + route.getPath())
-            .field("Service", RouteSummary::getServiceName)
-            .field("Replicas", each -> each.getHealthyReplicas() + "/" + each.getWantedReplicas())
-            .field("Certificate", RouteSummary::getCertificate)
+        new Listing<RouteSummary>("Route")
+            .column("Route", route -> route.getHost() + route.getPath())
+            .column("Service", RouteSummary::getServiceName)
+            .column("Replicas", each -> each.getHealthyReplicas() + "/" + each.getWantedReplicas())
+            .column("Certificate", RouteSummary::getCertificate)
             .field("URL", RouteSummary::getUrl)
             .field("Problem", RouteSummary::getProblem)
             .addAll(get(client, PATH, RouteList.getDefaultInstance()).getRoutesList());
@@ -77,14 +72,8 @@ public final class RouteCommands {
 
   private static <M extends Message> M get(EngineClient client, String target, M prototype)
       throws IOException {
-    try {
-      return new TypedClient(client).get(target, prototype);
-    } catch (ApiException e) {
-      if (e.status() == 404 && "page not found".equals(e.getMessage())) {
-        throw new FailureException(
-            "This daemon is too old for `skein route`: upgrade the cluster.");
-      }
-      throw e;
-    }
+    return FailureException.ifUnknownRoute(
+        "This daemon is too old for `skein route`: upgrade the cluster.",
+        () -> client.typed().get(target, prototype));
   }
 }

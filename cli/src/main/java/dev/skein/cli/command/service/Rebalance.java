@@ -135,12 +135,7 @@ public final class Rebalance {
       CommandContext context, Arguments arguments, EngineClient client, Query query, boolean dryRun)
       throws IOException {
     query.withAny("maxMoves", arguments.get("max-moves", Long.class));
-    if (dryRun) {
-      query.with("dryRun", "1");
-    }
-    if (arguments.is("move-volumes")) {
-      query.with("moveVolumes", "1");
-    }
+    query.withSwitch("dryRun", dryRun).withSwitch("moveVolumes", arguments.is("move-volumes"));
     JsonElement answer = client.post(query.toString(), null);
     Map<String, String> names = client.names("/nodes", "Description.Hostname");
     names.putAll(client.names("/services", "Spec.Name"));

@@ -17,7 +17,6 @@ import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.progress.ServiceProgress;
 import dev.skein.proto.v1.ConvergenceRequest;
 import java.io.IOException;
-import java.util.List;
 
 /// `skein service …`
 public final class ServiceCommands {
@@ -26,24 +25,22 @@ public final class ServiceCommands {
   public static Group group() {
     return new Group(
         "Manage services",
-        List.of(
-            new Entry("create", "Create a service", ServiceCreate::leaf),
-            new Entry("ls", List.of("list"), "List the services", ServiceListing::leaf),
-            new Entry("ps", "List the tasks of services", ServiceTasks::leaf),
-            new Entry("inspect", "Show everything about services", ServiceInspection::leaf),
-            new Entry("explain", "Tell why services are not as desired", ServiceExplain::leaf),
-            new Entry("scale", "Set how many tasks services have", ServiceScale::leaf),
-            new Entry(
-                "stop", "Stop services, and remember their replicas", StopStartCommands::stop),
-            new Entry("start", "Start stopped services", StopStartCommands::start),
-            new Entry("update", "Change a service", ServiceUpdate::leaf),
-            new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
-            new Entry("rebalance", "Spread a service's tasks evenly", Rebalance::service),
-            new Entry("stats", "Show what the tasks of a service use", Stats::service),
-            new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
-            new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),
-            new Entry("logs", "Show what tasks have printed", ServiceLogs::leaf),
-            new Entry("rm", List.of("remove"), "Remove services", ServiceCommands::rm)));
+        new Entry("create", "Create a service", ServiceCreate::leaf),
+        Entry.ls("List the services", ServiceListing::leaf),
+        new Entry("ps", "List the tasks of services", ServiceTasks::leaf),
+        new Entry("inspect", "Show everything about services", ServiceInspection::leaf),
+        new Entry("explain", "Tell why services are not as desired", ServiceExplain::leaf),
+        new Entry("scale", "Set how many tasks services have", ServiceScale::leaf),
+        new Entry("stop", "Stop services, and remember their replicas", StopStartCommands::stop),
+        new Entry("start", "Start stopped services", StopStartCommands::start),
+        new Entry("update", "Change a service", ServiceUpdate::leaf),
+        new Entry("autoscale", "Scale a service with its load", ServiceAutoscale::leaf),
+        new Entry("rebalance", "Spread a service's tasks evenly", Rebalance::service),
+        new Entry("stats", "Show what the tasks of a service use", Stats::service),
+        new Entry("rollback", "Undo a service's last update", ServiceRollback::rollback),
+        new Entry("promote", "Continue an update after its canaries", ServiceRollback::promote),
+        new Entry("logs", "Show what tasks have printed", ServiceLogs::leaf),
+        Entry.rm("Remove services", ServiceCommands::rm));
   }
 
   /// A service by id or name; fails with a clear message if there is none.

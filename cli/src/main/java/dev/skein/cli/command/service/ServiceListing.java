@@ -20,8 +20,6 @@ import java.util.Map;
 
 /// `skein service ls`
 public final class ServiceListing {
-  private static final String TABLE =
-      "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}";
 
   private ServiceListing() {}
 
@@ -47,15 +45,15 @@ public final class ServiceListing {
       throws IOException {
     Query query = Query.of("/services").with("status", "true").filters(filters);
     Listing<JsonElement> listing =
-        new Listing<JsonElement>(TABLE, "ID")
-            .field("ID", service -> Human.id(Json.text(service, "ID"), arguments.is("quiet")))
-            .field("Name", service -> Json.text(service, "Spec.Name"))
-            .field("Mode", service -> modeAndNextRun(service, context.now()))
-            .field("Replicas", ServiceListing::replicas)
-            .field(
+        new Listing<JsonElement>("ID")
+            .column("ID", service -> Human.id(Json.text(service, "ID"), arguments.is("quiet")))
+            .column("Name", service -> Json.text(service, "Spec.Name"))
+            .column("Mode", service -> modeAndNextRun(service, context.now()))
+            .column("Replicas", ServiceListing::replicas)
+            .column(
                 "Image",
                 service -> TaskCells.image(Json.object(service, "Spec.TaskTemplate"), false))
-            .field("Ports", ServiceListing::ports)
+            .column("Ports", ServiceListing::ports)
             .addAll(client.list(query.toString()));
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }

@@ -169,19 +169,12 @@ public final class ServiceLogs {
 
   private static Query query(CommandContext context, Arguments arguments, String path) {
     Query query = Query.of(path).path("/logs").with("stdout", 1).with("stderr", 1);
-    if (arguments.is("follow")) {
-      query.with("follow", 1);
-    }
+    query.withSwitch("follow", arguments.is("follow"));
     Filters.time(context, arguments, "since", query);
-    if (arguments.is("timestamps")) {
-      query.with("timestamps", 1);
-    }
-    if (!arguments.is("raw")) {
-      // The details name each line's task.
-      query.with("details", 1).with("names", 1);
-    } else if (arguments.is("details")) {
-      query.with("details", 1);
-    }
+    query.withSwitch("timestamps", arguments.is("timestamps"));
+    // The details name each line's task.
+    query.withSwitch("details", !arguments.is("raw") || arguments.is("details"));
+    query.withSwitch("names", !arguments.is("raw"));
     return query.with("tail", arguments.text("tail", "all")).with("notices", 1);
   }
 

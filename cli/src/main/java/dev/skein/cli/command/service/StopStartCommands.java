@@ -2,7 +2,6 @@ package dev.skein.cli.command.service;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -21,7 +20,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 
 /// `skein service stop` and `start`, and the waiting that they share with the commands for stacks.
 public final class StopStartCommands {
@@ -89,7 +87,7 @@ public final class StopStartCommands {
       Query target,
       StopStartRequest first)
       throws IOException {
-    long timeout = Objects.requireNonNullElse(arguments.get("timeout", Long.class), TIMEOUT_NANOS);
+    long timeout = arguments.number("timeout", TIMEOUT_NANOS);
     var request = first.toBuilder();
     var shown = new HashSet<String>();
     var open = new ArrayList<String>();
@@ -98,11 +96,9 @@ public final class StopStartCommands {
                 context,
                 PAUSE_NANOS,
                 () ->
-                    new TypedClient(client)
-                        .post(
-                            target.toString(),
-                            request.build(),
-                            StopStartResponse.getDefaultInstance()))
+                    client
+                        .typed()
+                        .post(target, request.build(), StopStartResponse.getDefaultInstance()))
             .within(timeout);
     while (poller.next()) {
       request.clearRerun();

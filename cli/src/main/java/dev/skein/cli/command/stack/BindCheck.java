@@ -2,7 +2,6 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.model.Project;
@@ -27,6 +26,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 
 /// Asks the nodes what a deployment or a rollback would do to the files of relative binds, and
 /// refuses one that would not do what the user expects.
@@ -120,14 +120,9 @@ final class BindCheck {
   ///
   /// @param revision 0 for the last good one
   void previewRollback(long revision) throws IOException {
-    try {
-      previews.addAll(ask(query().setRevision(revision)).getVolumesList());
-    } catch (ApiException e) {
-      // The rollback itself says what is wrong with the stack or the revision.
-      if (e.status() != 403 && e.status() != 404) {
-        throw e;
-      }
-    }
+    // The rollback itself says what is wrong with the stack or the revision.
+    ApiException.unless(Set.of(403, 404), () -> ask(query().setRevision(revision)))
+        .ifPresent(report -> previews.addAll(report.getVolumesList()));
   }
 
   /// The volumes whose files would change or are in conflict.
@@ -235,9 +230,9 @@ final class BindCheck {
   private BindReport ask(BindQuery.Builder query) throws IOException {
     try {
       var target = Stacks.query(stack, "binds").toString();
-      return new TypedClient(client).post(target, query.build(), BindReport.getDefaultInstance());
+      return client.typed().post(target, query.build(), BindReport.getDefaultInstance());
     } catch (ApiException e) {
-      if (e.status() == 501 || (e.status() == 404 && "page not found".equals(e.getMessage()))) {
+      if (e.status() == 501 || e.isUnknownRoute()) {
         return BindReport.newBuilder().setOutdated("the cluster runs an older version").build();
       }
       throw e;

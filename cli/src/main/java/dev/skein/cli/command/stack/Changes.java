@@ -2,6 +2,7 @@ package dev.skein.cli.command.stack;
 
 import com.google.gson.JsonArray;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -49,7 +50,8 @@ final class Changes {
       var replaced =
           answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
       context.println(
-          "%s would be replaced.".formatted(replaced == 0 ? "No task" : tasks(replaced)));
+          "%s would be replaced."
+              .formatted(replaced == 0 ? "No task" : Human.count(replaced, "task")));
     }
     return arguments.is("exit-code") && answer.getChangesCount() > 0
         ? ExitCode.FAILURE
@@ -87,7 +89,7 @@ final class Changes {
       lines.add(
           "    replaces %s: %s%s"
               .formatted(
-                  tasks(change.getReplacedCount()),
+                  Human.count(change.getReplacedCount(), "task"),
                   String.join(", ", change.getReplacedTasksList()),
                   change.getReplacedCount() > change.getReplacedTasksCount() ? ", …" : ""));
     }
@@ -131,9 +133,5 @@ final class Changes {
     return DIGEST
         .matcher(value.replace("@" + DeployedImages.UNKNOWN, " (a new build)"))
         .replaceAll("$1");
-  }
-
-  private static String tasks(long count) {
-    return count + (count == 1 ? " task" : " tasks");
   }
 }

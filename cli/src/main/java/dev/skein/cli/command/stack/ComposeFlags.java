@@ -2,6 +2,7 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.read.ComposeOptions;
+import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -61,8 +62,7 @@ final class ComposeFlags {
     shown(errors).forEach(context::printError);
     context.err().flush();
     if (!errors.isEmpty()) {
-      throw new FailureException(
-          "The project has " + errors.size() + (errors.size() == 1 ? " error." : " errors."));
+      throw new FailureException("The project has " + Human.count(errors.size(), "error") + ".");
     }
   }
 

@@ -6,7 +6,6 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LoginStore;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -160,9 +159,7 @@ final class DeployedImages {
     var rule = when.equals("policy") ? kept : new KeptImages(running, Map.of(), context.now());
     var stored =
         Stacks.call(
-            () ->
-                new TypedClient(client)
-                    .get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+            () -> client.typed().get("/skein/v1/images", StoredImageList.getDefaultInstance()));
     var pushed =
         stored.getImagesList().stream()
             .flatMap(each -> each.getTagsList().stream())
@@ -210,8 +207,7 @@ final class DeployedImages {
         own.useRegistryAuth(login);
       }
       var found =
-          new TypedClient(own)
-              .get("/distribution/" + name + "/json", Distribution.getDefaultInstance());
+          own.typed().get("/distribution/" + name + "/json", Distribution.getDefaultInstance());
       var image = StoredImage.newBuilder().setDigest(found.getManifest().getDigest());
       for (var platform : found.getPlatformsList()) {
         image

@@ -3,7 +3,6 @@ package dev.skein.cli.command.stack;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -11,7 +10,6 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.progress.LiveLines;
 import dev.skein.cli.progress.Poller;
-import dev.skein.model.LetterCase;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
@@ -138,7 +136,7 @@ final class DeploymentProgress {
         Poller.armed(
             context,
             WAIT_NANOS,
-            () -> new TypedClient(client).get(target, StackStatus.getDefaultInstance()));
+            () -> client.typed().get(target, StackStatus.getDefaultInstance()));
     poller.toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
     try {
       while (poller.next()) {
@@ -198,7 +196,7 @@ final class DeploymentProgress {
     }
     var lines = new LinkedHashMap<String, String>();
     for (var service : status.getServicesList()) {
-      var state = LetterCase.lower(service.getState().name().replace("STACK_SERVICE_STATE_", ""));
+      var state = Human.word(service.getState());
       var count =
           service.getWantedTasks() == 0
               ? ""

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
@@ -23,7 +22,6 @@ import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.LabelRoutes;
 import dev.skein.model.RuntimeKind;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.ObjectKind;
@@ -32,7 +30,6 @@ import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
 import dev.skein.proto.v1.StackService;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -156,7 +153,7 @@ final class StackDeploy {
 
   private static void printUrls(CommandContext context, String stack) {
     try (var client = context.client()) {
-      var routes = new TypedClient(client).get("/skein/v1/routes", RouteList.getDefaultInstance());
+      var routes = client.typed().get("/skein/v1/routes", RouteList.getDefaultInstance());
       for (var service : Stacks.services(client, stack)) {
         for (var route : routes.getRoutesList()) {
           if (route.getServiceId().equals(service.getId())) {
@@ -187,13 +184,10 @@ final class StackDeploy {
             .setPrune(arguments.is("prune"))
             .setRollbackOnFailure(arguments.is("rollback-on-failure"));
     project.inactive().forEach(key -> request.addInactive(Conversion.serviceName(stack, key)));
-    var timeout = arguments.get("timeout", Long.class);
-    if (timeout != null) {
-      if (timeout <= 0) {
-        throw new UsageException("--timeout must be longer than 0");
-      }
-      request.setTimeout(Times.proto(Duration.ofNanos(timeout)));
+    if (arguments.number("timeout", 1) <= 0) {
+      throw new UsageException("--timeout must be longer than 0");
     }
+    arguments.copyDuration("timeout", request::setTimeout);
     if (request.getPrune() && !chosen.isEmpty()) {
       throw new UsageException("--prune does not go with single services");
     }
@@ -241,7 +235,7 @@ final class StackDeploy {
   private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
       throws IOException {
     var target = Stacks.query(request.getName(), "deploy").toString();
-    var typed = new TypedClient(client);
+    var typed = client.typed();
     for (var attempt = 1; ; attempt++) {
       try {
         return Stacks.call(

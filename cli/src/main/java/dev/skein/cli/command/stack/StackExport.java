@@ -4,7 +4,6 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.compose.export.Export;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
@@ -12,12 +11,12 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StackStatus;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 
 /// `skein stack export`
 final class StackExport {
@@ -42,7 +41,7 @@ final class StackExport {
   }
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
-    var stack = ForEachArgument.requireName(arguments.argument(0));
+    var stack = arguments.name(0);
     try (var client = client(context, arguments.text("from", ""))) {
       var services = client.list(Query.of("/services").filter("label", Stacks.label(stack)));
       if (services.isEmpty()) {
@@ -68,15 +67,13 @@ final class StackExport {
 
   /// Only a stack that Skein's client has deployed has dependencies.
   private static List<StackService> order(EngineClient client, String stack) throws IOException {
-    try {
-      return new TypedClient(client)
-          .get(Stacks.query(stack, "status").toString(), StackStatus.getDefaultInstance())
-          .getOrderList();
-    } catch (ApiException e) {
-      if (List.of(400, 404, 501).contains(e.status())) {
-        return List.of();
-      }
-      throw e;
-    }
+    var status =
+        ApiException.unless(
+            Set.of(400, 404, 501),
+            () ->
+                client
+                    .typed()
+                    .get(Stacks.query(stack, "status"), StackStatus.getDefaultInstance()));
+    return status.map(StackStatus::getOrderList).orElse(List.of());
   }
 }

@@ -1,7 +1,6 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.service.ServiceListing;
 import dev.skein.cli.command.task.TaskListing;
 import dev.skein.cli.format.Human;
@@ -12,7 +11,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackSummary;
 import java.io.IOException;
@@ -32,23 +30,19 @@ final class StackListings {
 
   private static int listStacks(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list =
-        Stacks.call(() -> new TypedClient(client).get(Stacks.PATH, StackList.getDefaultInstance()));
+    var list = Stacks.call(() -> client.typed().get(Stacks.PATH, StackList.getDefaultInstance()));
     var listing =
-        new Listing<StackSummary>(
-                "{{.Name}}\t{{.Services}}\t{{.Revision}}\t{{.State}}\t{{.Updated}}", "Name")
-            .field("Name", StackSummary::getName)
-            .field("Services", stack -> Integer.toString(stack.getServices()))
-            .field(
+        new Listing<StackSummary>("Name")
+            .column("Name", StackSummary::getName)
+            .column("Services", stack -> Integer.toString(stack.getServices()))
+            .column(
                 "Revision",
                 stack -> stack.getRevision() == 0 ? "" : Long.toString(stack.getRevision()))
-            .field("State", stack -> StackRevisions.state(stack.getState()))
-            .field(
+            .column("State", stack -> StackRevisions.state(stack.getState()))
+            .column(
                 "Updated",
                 stack ->
-                    stack.hasUpdatedAt()
-                        ? Human.ago(Times.instant(stack.getUpdatedAt()), context.now())
-                        : "");
+                    stack.hasUpdatedAt() ? Human.ago(stack.getUpdatedAt(), context.now()) : "");
     return Filters.print(context, arguments, listing.addAll(list.getStacksList()).sortBy("Name"));
   }
 

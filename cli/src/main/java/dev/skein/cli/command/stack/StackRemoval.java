@@ -2,7 +2,6 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -60,7 +59,8 @@ final class StackRemoval {
 
   private static boolean hasLiveTasks(EngineClient client, String stack) throws IOException {
     var states = new HashSet<TaskState>();
-    new TypedClient(client)
+    client
+        .typed()
         .each(
             Query.of("/tasks").filter("label", Stacks.label(stack)),
             Task.getDefaultInstance(),

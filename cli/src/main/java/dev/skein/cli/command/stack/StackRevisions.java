@@ -1,7 +1,6 @@
 package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -9,7 +8,6 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
@@ -17,7 +15,6 @@ import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.StackHistory;
 import java.io.IOException;
-import java.util.Objects;
 
 /// `skein stack history` and `skein stack rollback`
 final class StackRevisions {
@@ -34,26 +31,22 @@ final class StackRevisions {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var target = Stacks.query(Stacks.name(context, arguments), "history").toString();
-    var history =
-        Stacks.call(() -> new TypedClient(client).get(target, StackHistory.getDefaultInstance()));
+    var history = Stacks.call(() -> client.typed().get(target, StackHistory.getDefaultInstance()));
     var listing =
-        new Listing<RevisionSummary>(
-                "{{.Revision}}\t{{.Created}}\t{{.User}}\t{{.State}}\t{{.Message}}", "Revision")
-            .field("Revision", RevisionSummary::getRevision)
-            .field("Created", each -> Human.ago(Times.instant(each.getCreatedAt()), context.now()))
+        new Listing<RevisionSummary>("Revision")
+            .column("Revision", RevisionSummary::getRevision)
+            .column("Created", each -> Human.ago(each.getCreatedAt(), context.now()))
             .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
-            .field("User", RevisionSummary::getUser)
-            .field("State", each -> state(each.getState()))
+            .column("User", RevisionSummary::getUser)
+            .column("State", each -> state(each.getState()))
             .field("Restores", RevisionSummary::getRestores)
-            .field("Message", RevisionSummary::getMessage);
+            .column("Message", RevisionSummary::getMessage);
     return Filters.print(context, arguments, listing.addAll(history.getRevisionsList()));
   }
 
   /// Empty for a stack that only Docker's client has deployed.
   static String state(DeploymentState state) {
-    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED
-        ? ""
-        : LetterCase.lower(state.name().replace("DEPLOYMENT_STATE_", ""));
+    return state == DeploymentState.DEPLOYMENT_STATE_UNSPECIFIED ? "" : Human.word(state);
   }
 
   static Leaf rollback() {
@@ -77,7 +70,7 @@ final class StackRevisions {
     var request =
         RollbackStackRequest.newBuilder()
             .setName(stack)
-            .setRevision(Objects.requireNonNullElse(arguments.get("to", Long.class), 0L))
+            .setRevision(arguments.number("to", 0L))
             .setDryRun(arguments.is("dry-run"))
             .build();
     var binds = new BindCheck(context, arguments, client, stack);
@@ -89,9 +82,7 @@ final class StackRevisions {
     var target = Stacks.query(stack, "rollback").toString();
     var answer =
         Stacks.call(
-            () ->
-                new TypedClient(client)
-                    .post(target, request, DeployStackResponse.getDefaultInstance()));
+            () -> client.typed().post(target, request, DeployStackResponse.getDefaultInstance()));
     return request.getDryRun()
         ? Changes.preview(context, arguments, stack, answer, binds.changed())
         : DeploymentProgress.follow(context, arguments, stack, answer);

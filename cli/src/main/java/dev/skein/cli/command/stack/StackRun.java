@@ -3,7 +3,6 @@ package dev.skein.cli.command.stack;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
@@ -129,7 +128,7 @@ final class StackRun {
     }
     var path = Stacks.query(target.stack(), "run").toString();
     context.interrupts().arm();
-    var run = new TypedClient(client).post(path, request.build(), RunStatus.getDefaultInstance());
+    var run = client.typed().post(path, request.build(), RunStatus.getDefaultInstance());
     run.getWarningsList().forEach(context::warn);
     try {
       return new StackRun(context, arguments, client, run).carryOut(tty);
@@ -175,7 +174,7 @@ final class StackRun {
   }
 
   private int carryOut(boolean tty) throws IOException {
-    long timeout = Objects.requireNonNullElse(arguments.get("timeout", Long.class), TIMEOUT_NANOS);
+    long timeout = arguments.number("timeout", TIMEOUT_NANOS);
     await(() -> hasReached(TaskState.TASK_STATE_READY), timeout, "a node to prepare the task");
     try (var connection = context.client()) {
       var output = run.getAttachable() && !hasEnded() ? attach(connection, tty) : null;
@@ -215,10 +214,7 @@ final class StackRun {
     var create = Query.of("/skein/v1/runs", run.getId()).path("/attach");
     create.with("tty", Boolean.toString(tty)).with("stdin", Boolean.toString(input));
     var exec =
-        "/exec/"
-            + new TypedClient(client)
-                .post(create.toString(), null, CreatedExec.getDefaultInstance())
-                .getId();
+        "/exec/" + client.typed().post(create, null, CreatedExec.getDefaultInstance()).getId();
     var streams = connection.duplex(exec + "/start");
     if (!inspect(exec).getRunning()) {
       var _ = ExecCommand.print(context, new LogFrames(streams.received()));
@@ -231,7 +227,7 @@ final class StackRun {
   /// Uses a connection of its own, because the output's thread calls it too.
   private ExecInfo inspect(String exec) throws IOException {
     try (var own = context.client()) {
-      return new TypedClient(own).get(exec + "/json", ExecInfo.getDefaultInstance());
+      return own.typed().get(exec + "/json", ExecInfo.getDefaultInstance());
     }
   }
 
@@ -274,7 +270,7 @@ final class StackRun {
 
   private RunStatus renew(boolean start) throws IOException {
     var target = "/skein/v1/runs/" + run.getId() + "/renew?start=" + start;
-    run = new TypedClient(client).post(target, null, RunStatus.getDefaultInstance());
+    run = client.typed().post(target, null, RunStatus.getDefaultInstance());
     return run;
   }
 }

@@ -1,9 +1,7 @@
 package dev.skein.cli.command.stack;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.compose.convert.Conversion;
 import dev.skein.cli.compose.model.Problems;
 import dev.skein.cli.compose.read.ComposeFiles;
@@ -11,11 +9,9 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.Service;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +28,7 @@ final class Stacks {
   /// The stack that the first argument names, or else that of the project in the working directory.
   static String name(CommandContext context, Arguments arguments) throws IOException {
     if (!arguments.positional().isEmpty()) {
-      return ForEachArgument.requireName(arguments.argument(0));
+      return arguments.name(0);
     }
     context.requireOwnProcess();
     var problems = new Problems();
@@ -55,13 +51,8 @@ final class Stacks {
   }
 
   static List<Service> services(EngineClient client, String stack) throws IOException {
-    var services = new ArrayList<Service>();
-    new TypedClient(client)
-        .each(
-            Query.of("/services").filter("label", label(stack)),
-            Service.getDefaultInstance(),
-            services::add);
-    return services;
+    var target = Query.of("/services").filter("label", label(stack));
+    return client.typed().list(target, Service.getDefaultInstance());
   }
 
   /// The ids of a stack's services by their names.
@@ -92,15 +83,8 @@ final class Stacks {
 
   /// Makes a call, and explains the answer of a daemon or a leader that knows no stacks.
   static <T> T call(EngineClient.Change<T> call) throws IOException {
-    try {
-      return call.attempt();
-    } catch (ApiException e) {
-      if (e.status() == 404 && "page not found".equals(e.getMessage())) {
-        throw new FailureException(
-            "This daemon is too old for `skein stack`: upgrade the cluster, or use `docker"
-                + " stack`.");
-      }
-      throw e;
-    }
+    return FailureException.ifUnknownRoute(
+        "This daemon is too old for `skein stack`: upgrade the cluster, or use `docker stack`.",
+        call);
   }
 }

@@ -4,7 +4,6 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.BackupFile;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
@@ -72,9 +71,8 @@ final class SwarmBackup {
     for (Flag flag : SwarmRecovery.FLAGS) {
       if (!uses && arguments.has(flag.name())) {
         throw new UsageException("--" + flag.name() + " needs --repository");
-      } else if (!flag.isSwitch() && "".equals(arguments.get(flag.name(), Object.class))) {
-        throw new UsageException("the value of --" + flag.name() + " is empty");
       }
+      arguments.refuseEmpty(flag.name());
     }
     return uses;
   }
@@ -219,12 +217,13 @@ final class SwarmBackup {
   private static void printWaiting(CommandContext context, EngineClient client, String self)
       throws IOException {
     var waiting =
-        new TypedClient(client)
-                .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
-                .getVolumesList()
-                .stream()
-                .filter(volume -> volume.getReplicasCount() > 0 && !volume.getNodeId().equals(self))
-                .toList();
+        client
+            .typed()
+            .get("/skein/v1/volumes", ClusterVolumeList.getDefaultInstance())
+            .getVolumesList()
+            .stream()
+            .filter(volume -> volume.getReplicasCount() > 0 && !volume.getNodeId().equals(self))
+            .toList();
     if (waiting.isEmpty()) {
       return;
     }

@@ -6,7 +6,6 @@ import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.command.service.PlacementFlags;
 import dev.skein.cli.command.service.Rebalance;
 import dev.skein.cli.format.Json;
@@ -85,29 +84,22 @@ public final class SwarmCommands {
   public static Group group() {
     return new Group(
         "Make, join and manage a swarm",
-        List.of(
-            new Entry("init", "Make this node the first manager of a swarm", SwarmCommands::init),
-            new Entry("join", "Join a swarm as a manager or a worker", SwarmCommands::join),
-            new Entry(
-                "join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
-            new Entry("leave", "Leave the swarm", SwarmCommands::leave),
-            new Entry("update", "Change the swarm's settings", SwarmCommands::update),
-            new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
-            new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
-            new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
-            new Entry(
-                "backup", "Save the swarm in a sealed file or a repository", SwarmBackup::backup),
-            new Entry(
-                "backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
-            new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
-            new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
-            new Entry(
-                "upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
-            new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
-            new Entry(
-                "consolidate",
-                "Empty nodes by packing tasks onto others",
-                Rebalance::consolidate)));
+        new Entry("init", "Make this node the first manager of a swarm", SwarmCommands::init),
+        new Entry("join", "Join a swarm as a manager or a worker", SwarmCommands::join),
+        new Entry("join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
+        new Entry("leave", "Leave the swarm", SwarmCommands::leave),
+        new Entry("update", "Change the swarm's settings", SwarmCommands::update),
+        new Entry("ca", "Show or rotate the root certificate", SwarmCa::leaf),
+        new Entry("unlock", "Unlock this manager", SwarmLock::unlock),
+        new Entry("unlock-key", "Show or change the unlock key", SwarmLock::unlockKey),
+        new Entry("backup", "Save the swarm in a sealed file or a repository", SwarmBackup::backup),
+        new Entry("backup-inspect", "Verify a backup and show what it holds", SwarmBackup::inspect),
+        new Entry("restore", "Restore a lost swarm from a backup", SwarmBackup::restore),
+        new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackup::rejoin),
+        new Entry("upgrade", "Install another version of Skein, node by node", SwarmUpgrade::leaf),
+        new Entry("rebalance", "Spread the tasks of all services anew", Rebalance::swarm),
+        new Entry(
+            "consolidate", "Empty nodes by packing tasks onto others", Rebalance::consolidate));
   }
 
   static Leaf init() {
@@ -318,14 +310,17 @@ public final class SwarmCommands {
 
   private static List<String> stoppedByLeaving(EngineClient client) throws IOException {
     try {
-      return new TypedClient(client)
-          .get("/skein/v1/volume-users", VolumeUsers.getDefaultInstance()).getUsersList().stream()
-              .filter(user -> user.getReplicasCount() > 0)
-              .map(
-                  user ->
-                      "leaving stops %s until this machine joins again, because the volume %s stays here; \"skein node update --availability drain --move-volumes NODE\" takes the data to another node first"
-                          .formatted(String.join(", ", user.getReplicasList()), user.getVolume()))
-              .toList();
+      return client
+          .typed()
+          .get("/skein/v1/volume-users", VolumeUsers.getDefaultInstance())
+          .getUsersList()
+          .stream()
+          .filter(user -> user.getReplicasCount() > 0)
+          .map(
+              user ->
+                  "leaving stops %s until this machine joins again, because the volume %s stays here; \"skein node update --availability drain --move-volumes NODE\" takes the data to another node first"
+                      .formatted(String.join(", ", user.getReplicasList()), user.getVolume()))
+          .toList();
     } catch (ApiException e) {
       // A node must be able to leave without managers, and an older daemon lacks the route.
       return e.status() == 503

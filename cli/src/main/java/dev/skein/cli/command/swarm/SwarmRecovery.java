@@ -114,8 +114,7 @@ final class SwarmRecovery {
           start empty: skein service update --backup-rm --volume-roaming SERVICE\
           """);
     }
-    var limit = arguments.get("timeout", Long.class);
-    await(limit == null ? RUNNING_WITHIN : Duration.ofNanos(limit), this::unsettled);
+    await(Duration.ofNanos(arguments.number("timeout", RUNNING_WITHIN.toNanos())), this::unsettled);
     context.println("The swarm is back, and all services are as desired.");
     return ExitCode.SUCCESS;
   }
@@ -196,7 +195,7 @@ final class SwarmRecovery {
     var waiting = new LinkedHashMap<String, String>();
     for (var id : client.names("/services", "Spec.Name").keySet()) {
       var target = Query.of("/skein/v1/services", id).path("/explain").toString();
-      var answer = new TypedClient(client).get(target, ExplainServiceResponse.getDefaultInstance());
+      var answer = client.typed().get(target, ExplainServiceResponse.getDefaultInstance());
       if (!answer.getAsDesired()) {
         var why =
             answer.getSlotsCount() > 0

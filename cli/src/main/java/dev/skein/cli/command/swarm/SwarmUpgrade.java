@@ -1,7 +1,6 @@
 package dev.skein.cli.command.swarm;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.Duration;
 import com.google.protobuf.Empty;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
@@ -77,11 +76,11 @@ final class SwarmUpgrade {
     if (file == null && !rollback && other != null) {
       throw new UsageException("--" + other + " needs --package or --rollback");
     }
-    TypedClient typed = new TypedClient(client);
+    TypedClient typed = client.typed();
     UpgradeRequest.Builder request =
         UpgradeRequest.newBuilder().addAllNodes(arguments.texts("node"));
-    arguments.all("timeout", Long.class).forEach(nanos -> request.setTimeout(duration(nanos)));
-    arguments.all("monitor", Long.class).forEach(nanos -> request.setMonitor(duration(nanos)));
+    arguments.copyDuration("timeout", request::setTimeout);
+    arguments.copyDuration("monitor", request::setMonitor);
     if (file != null) {
       request.setDigest(upload(context, typed, Path.of(file)));
     } else if (rollback) {
@@ -93,10 +92,6 @@ final class SwarmUpgrade {
     }
     Upgrade begun = typed.post(PATH, request.build(), Upgrade.getDefaultInstance());
     return follow(context, typed, begun, arguments);
-  }
-
-  private static Duration duration(long nanos) {
-    return Times.proto(java.time.Duration.ofNanos(nanos));
   }
 
   /// Returns the package's digest.

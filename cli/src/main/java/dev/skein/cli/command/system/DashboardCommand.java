@@ -5,7 +5,6 @@ import dev.skein.cli.client.Endpoint;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
 import dev.skein.cli.client.SshChannel;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -52,11 +51,9 @@ public final class DashboardCommand {
       throws IOException {
     var local = DevClusterFinder.page(daemon, context.environment());
     var target = Query.of("/skein/v1/dashboard/link").withAny("user", user);
-    if (local != null || (daemon instanceof Endpoint.Ssh && user == null)) {
-      target = target.with("loopback", 1);
-    }
-    var link =
-        new TypedClient(client).post(target.toString(), null, DashboardLink.getDefaultInstance());
+    target.withSwitch(
+        "loopback", local != null || (daemon instanceof Endpoint.Ssh && user == null));
+    var link = client.typed().post(target, null, DashboardLink.getDefaultInstance());
     return local == null ? link.getUrl() : local + "/#" + URI.create(link.getUrl()).getFragment();
   }
 

@@ -9,7 +9,6 @@ import dev.skein.cli.framework.ExitCode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.util.List;
 import java.util.Optional;
 
 /// `skein system dial-stdio`, the far end of `ssh://`.
@@ -21,9 +20,7 @@ public final class DialStdio {
   public static Group group() {
     return new Group(
         "Commands for other programs",
-        List.of(
-            new Entry(
-                "dial-stdio", "Join standard input and output to the daemon", DialStdio::leaf)));
+        new Entry("dial-stdio", "Join standard input and output to the daemon", DialStdio::leaf));
   }
 
   private static Leaf leaf() {

@@ -38,14 +38,6 @@ public final class Stats {
   private static final Flag NO_STREAM =
       Flag.bool("no-stream", "Print once and end, as without a terminal");
 
-  private static final String TASKS =
-      "{{.Name}}\t{{.Node}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.BlockIO}}\t{{.PIDs}}";
-  private static final String NODES =
-      "{{.Name}}\t{{.Tasks}}\t{{.CPUPerc}}\t{{.MemUsage}}\t{{.MemPerc}}\t{{.NetIO}}\t{{.BlockIO}}";
-  private static final String SERVICES =
-      "{{.Name}}\t{{.Tasks}}\t{{.CPUs}}\t{{.Memory}}\t{{.Connections}}\t{{.ConnectionRate}}"
-          + "\t{{.NetIO}}\t{{.RequestRate}}";
-
   private Stats() {}
 
   /// Asks the daemon and builds the tables.
@@ -128,7 +120,7 @@ public final class Stats {
   }
 
   private static StatsResponse ask(TypedClient client, Query of) throws IOException {
-    return client.get(of.path("/stats").toString(), StatsResponse.getDefaultInstance());
+    return client.get(of.path("/stats"), StatsResponse.getDefaultInstance());
   }
 
   /// A custom format prints only the first table, as a template fits one kind of row.
@@ -141,7 +133,7 @@ public final class Stats {
         context.interrupts().arm();
       }
       do {
-        List<Listing<?>> shown = screen.from(new TypedClient(client), arguments.positional());
+        List<Listing<?>> shown = screen.from(client.typed(), arguments.positional());
         StringJoiner text = new StringJoiner("\n", live ? "\u001b[H\u001b[J" : "", "");
         (plain ? shown : shown.subList(0, 1)).forEach(each -> text.add(each.render(format, false)));
         context.out().print(text);
@@ -152,22 +144,22 @@ public final class Stats {
   }
 
   private static Listing<TaskSample> tasks() {
-    return new Listing<TaskSample>(TASKS, "ID")
+    return new Listing<TaskSample>("ID")
         .field("ID", TaskSample::getTaskId)
-        .field("Name", TaskSample::getName)
-        .field("Node", TaskSample::getHostname)
-        .field("CPUPerc", "CPU %", reported((used, _) -> cpu(used.getNanoCpus(), 1)))
-        .field(
+        .column("Name", TaskSample::getName)
+        .column("Node", TaskSample::getHostname)
+        .column("CPUPerc", "CPU %", reported((used, _) -> cpu(used.getNanoCpus(), 1)))
+        .column(
             "MemUsage",
             "MEM USAGE / LIMIT",
             reported((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
-        .field("MemPerc", "MEM %", reported((used, has) -> memory(used.getMemoryBytes(), has)))
-        .field(
+        .column("MemPerc", "MEM %", reported((used, has) -> memory(used.getMemoryBytes(), has)))
+        .column(
             "BlockIO",
             BLOCK_IO,
             reported(
                 (used, _) -> pair(used.getReadBytesPerSecond(), used.getWrittenBytesPerSecond())))
-        .field("PIDs", reported((used, _) -> Integer.toString(used.getProcesses())));
+        .column("PIDs", reported((used, _) -> Integer.toString(used.getProcesses())));
   }
 
   /// A cell that needs a recent report of the task.
@@ -177,25 +169,25 @@ public final class Stats {
   }
 
   private static Listing<?> nodes(StatsResponse answer) {
-    return new Listing<NodeSample>(NODES, "ID")
+    return new Listing<NodeSample>("ID")
         .field("ID", NodeSample::getNodeId)
-        .field("Name", "NODE", NodeSample::getHostname)
-        .field("Tasks", NodeSample::getRunningTasks)
-        .field(
+        .column("Name", "NODE", NodeSample::getHostname)
+        .column("Tasks", NodeSample::getRunningTasks)
+        .column(
             "CPUPerc",
             "CPU %",
             measured((used, has) -> cpu(used.getNanoCpus(), has.getNanoCpus() / NANOS_PER_CPU)))
-        .field(
+        .column(
             "MemUsage",
             "MEM USAGE / TOTAL",
             measured((used, has) -> pair(used.getMemoryBytes(), has.getMemoryBytes())))
-        .field("MemPerc", "MEM %", measured((used, has) -> memory(used.getMemoryBytes(), has)))
-        .field(
+        .column("MemPerc", "MEM %", measured((used, has) -> memory(used.getMemoryBytes(), has)))
+        .column(
             "NetIO",
             NET_IO,
             measured(
                 (used, _) -> pair(used.getReceivedBytesPerSecond(), used.getSentBytesPerSecond())))
-        .field(
+        .column(
             "BlockIO",
             BLOCK_IO,
             measured(
@@ -210,22 +202,22 @@ public final class Stats {
   }
 
   private static Listing<?> services(StatsResponse answer) {
-    return new Listing<ServiceSample>(SERVICES, "ID")
+    return new Listing<ServiceSample>("ID")
         .field("ID", ServiceSample::getServiceId)
-        .field("Name", "SERVICE", ServiceSample::getName)
-        .field("Tasks", ServiceSample::getRunningTasks)
-        .field("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
-        .field("Memory", service -> Human.bytes(service.getMemoryBytes()))
-        .field("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
-        .field(
+        .column("Name", "SERVICE", ServiceSample::getName)
+        .column("Tasks", ServiceSample::getRunningTasks)
+        .column("CPUs", service -> decimal(service.getNanoCpus() / NANOS_PER_CPU))
+        .column("Memory", service -> Human.bytes(service.getMemoryBytes()))
+        .column("Connections", ofMesh(traffic -> Long.toString(traffic.getOpen())))
+        .column(
             "ConnectionRate",
             "CONNECTIONS PER SECOND",
             ofMesh(traffic -> decimal(traffic.getConnectionsPerSecond())))
-        .field(
+        .column(
             "NetIO",
             NET_IO,
             ofMesh(sum -> pair(sum.getReceivedBytesPerSecond(), sum.getSentBytesPerSecond())))
-        .field(
+        .column(
             "RequestRate",
             "REQUESTS PER SECOND",
             ofMesh(traffic -> decimal(traffic.getRequestsPerSecond())))

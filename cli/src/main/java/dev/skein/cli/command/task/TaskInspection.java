@@ -5,7 +5,6 @@ import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Inspection;
-import java.util.List;
 
 /// `skein task inspect`
 public final class TaskInspection {
@@ -14,12 +13,9 @@ public final class TaskInspection {
   public static Group group() {
     return new Group(
         "Inspect and migrate tasks. `skein service ps` and `skein node ps` list them.",
-        List.of(
-            new Entry("inspect", "Show everything about tasks", TaskInspection::leaf),
-            new Entry(
-                "migrate",
-                "Move a running virtual machine to another node",
-                MigrateCommand::leaf)));
+        new Entry("inspect", "Show everything about tasks", TaskInspection::leaf),
+        new Entry(
+            "migrate", "Move a running virtual machine to another node", MigrateCommand::leaf));
   }
 
   private static Leaf leaf() {

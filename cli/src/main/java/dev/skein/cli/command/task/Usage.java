@@ -2,7 +2,7 @@ package dev.skein.cli.command.task;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
@@ -18,7 +18,6 @@ import dev.skein.model.UserText;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
 import java.io.IOException;
-import java.math.BigDecimal;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
@@ -28,7 +27,6 @@ public final class Usage {
   private static final String BARS = "▁▂▃▄▅▆▇█";
   private static final char GAP = '·';
   private static final int BARS_MAX = 45;
-  private static final String TABLE = "{{.Name}}\t{{.Now}}\t{{.Average}}\t{{.Peak}}\t{{.History}}";
 
   private record Line(Measure measure, UsageSummary summary, List<Double> values) {}
 
@@ -67,8 +65,7 @@ public final class Usage {
       context.out().println(Json.write(client.object(query.toString())));
       return ExitCode.SUCCESS;
     }
-    UsageHistory history =
-        new TypedClient(client).get(query.toString(), UsageHistory.getDefaultInstance());
+    UsageHistory history = client.typed().get(query, UsageHistory.getDefaultInstance());
     context.out().print(table(history));
     if (!history.getWarning().isEmpty()) {
       context.err().println("Warning: " + UserText.oneLine(history.getWarning()));
@@ -81,16 +78,16 @@ public final class Usage {
   static String table(UsageHistory history) {
     String since = "SINCE " + Times.instant(history.getStart());
     Listing<Line> table =
-        new Listing<Line>(TABLE, "Name")
-            .field("Name", "MEASURE", line -> name(line.measure))
-            .field("Now", line -> cell(line, UsageSummary::getNow))
-            .field("Average", line -> cell(line, UsageSummary::getAverage))
-            .field("Peak", line -> cell(line, UsageSummary::getPeak))
-            .field("History", since, line -> sparkline(line.values));
+        new Listing<Line>("Name")
+            .column("Name", "MEASURE", line -> name(line.measure))
+            .column("Now", line -> cell(line, UsageSummary::getNow))
+            .column("Average", line -> cell(line, UsageSummary::getAverage))
+            .column("Peak", line -> cell(line, UsageSummary::getPeak))
+            .column("History", since, line -> sparkline(line.values));
     for (UsageSummary summary : history.getSummariesList()) {
       for (Measure measure : Measure.ALL) {
         if (measure.jsonName().equals(summary.getMeasure())) {
-          table.addRow(table.row(new Line(measure, summary, measure.in(history))));
+          table.add(new Line(measure, summary, measure.in(history)));
         }
       }
     }
@@ -115,7 +112,7 @@ public final class Usage {
     if (value < 0) {
       return "--";
     }
-    String number = BigDecimal.valueOf(value).stripTrailingZeros().toPlainString();
+    String number = Csv.plain(value);
     return switch (line.measure) {
       case CPUS -> number;
       case MEMORY -> Human.bytes(Math.round(value));

@@ -2,7 +2,6 @@ package dev.skein.cli.command.user;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -25,7 +24,6 @@ import dev.skein.proto.v1.Token;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 
 /// `skein token …`
 public final class TokenCommands {
@@ -36,10 +34,9 @@ public final class TokenCommands {
   public static Group group() {
     return new Group(
         "Manage the tokens and browser sessions of users",
-        List.of(
-            new Entry("create", "Create a token for a user", TokenCommands::create),
-            new Entry("ls", List.of("list"), "List the tokens and sessions", TokenCommands::ls),
-            new Entry("rm", List.of("remove"), "Revoke tokens and sessions", TokenCommands::rm)));
+        new Entry("create", "Create a token for a user", TokenCommands::create),
+        Entry.ls("List the tokens and sessions", TokenCommands::ls),
+        Entry.rm("Revoke tokens and sessions", TokenCommands::rm));
   }
 
   private static Leaf create() {
@@ -77,14 +74,13 @@ public final class TokenCommands {
       throws IOException {
     var request =
         CreateTokenRequest.newBuilder()
-            .setUser(ForEachArgument.requireName(arguments.argument(0)))
+            .setUser(arguments.name(0))
             .setDescription(arguments.text("description", ""));
     var lifetime = arguments.get("expires", Duration.class);
     if (lifetime != null) {
       request.setLifetime(Times.proto(lifetime));
     }
-    var created =
-        new TypedClient(client).post(PATH, request.build(), CreatedToken.getDefaultInstance());
+    var created = client.typed().post(PATH, request.build(), CreatedToken.getDefaultInstance());
     context.println(created.getToken());
     return ExitCode.SUCCESS;
   }
@@ -101,23 +97,17 @@ public final class TokenCommands {
       throws IOException {
     var now = context.now();
     var listing =
-        new Listing<Token>(
-                "{{.ID}}\t{{.User}}\t{{.Kind}}\t{{.CreatedAt}}\t{{.Expires}}\t{{.Description}}",
-                "ID")
-            .field("ID", Token::getId)
-            .field("User", Token::getUser)
-            .field("Kind", token -> UserCommands.word(token.getKind()))
-            .field(
-                "CreatedAt",
-                "CREATED",
-                token -> Human.ago(Times.instant(token.getCreatedAt()), now))
-            .field("Expires", token -> expiry(token, now))
+        new Listing<Token>("ID")
+            .column("ID", Token::getId)
+            .column("User", Token::getUser)
+            .column("Kind", token -> Human.word(token.getKind()))
+            .column("CreatedAt", "CREATED", token -> Human.ago(token.getCreatedAt(), now))
+            .column("Expires", token -> expiry(token, now))
             .field(
                 "ExpiresAt",
                 token -> token.hasExpiresAt() ? Times.instant(token.getExpiresAt()).toString() : "")
-            .field("Description", Token::getDescription);
-    new TypedClient(client)
-        .each(PATH, Token.getDefaultInstance(), token -> listing.addRow(listing.row(token)));
+            .column("Description", Token::getDescription);
+    client.typed().each(PATH, Token.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("User"));
   }
 
@@ -138,15 +128,12 @@ public final class TokenCommands {
         .naming(new Naming(PATH, "ID"))
         .examples("skein token rm 3k9x0c2v7b1n5m8q4w6e2r0t1")
         .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    ref -> {
-                      // The secret must reach neither an error nor the audit log.
-                      var id = ref.contains(Credential.PREFIX) ? ref.split("_", -1)[1] : ref;
-                      client.delete(Query.of(PATH, ForEachArgument.requireName(id)).toString());
-                      context.println(id);
-                    }));
+            ForEachArgument.calling(
+                (context, _, client, ref) -> {
+                  // The secret must reach neither an error nor the audit log.
+                  var id = ref.contains(Credential.PREFIX) ? ref.split("_", -1)[1] : ref;
+                  client.delete(Query.of(PATH, ForEachArgument.requireName(id)).toString());
+                  context.println(id);
+                }));
   }
 }

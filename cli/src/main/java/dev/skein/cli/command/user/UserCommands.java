@@ -20,7 +20,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.LetterCase;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CreatedObject;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Share;
@@ -53,12 +52,11 @@ public final class UserCommands {
   public static Group group() {
     return new Group(
         "Manage users: who may see the cluster, deploy stacks, or do everything",
-        List.of(
-            new Entry("create", "Create a user", UserCommands::create),
-            new Entry("ls", List.of("list"), "List the users", UserCommands::ls),
-            new Entry("update", "Change a user's role, stacks or shares", UserCommands::update),
-            new Entry("rm", List.of("remove"), "Remove users and their tokens", UserCommands::rm),
-            new Entry("whoami", "Show who you are to the cluster", UserCommands::whoami)));
+        new Entry("create", "Create a user", UserCommands::create),
+        Entry.ls("List the users", UserCommands::ls),
+        new Entry("update", "Change a user's role, stacks or shares", UserCommands::update),
+        Entry.rm("Remove users and their tokens", UserCommands::rm),
+        new Entry("whoami", "Show who you are to the cluster", UserCommands::whoami));
   }
 
   private static Leaf create() {
@@ -84,8 +82,7 @@ public final class UserCommands {
             .setRole(role(arguments))
             .addAllStacks(arguments.texts("stack"))
             .addAllShares(arguments.all("share", Share.class));
-    var created =
-        new TypedClient(client).post(PATH, spec.build(), CreatedObject.getDefaultInstance());
+    var created = client.typed().post(PATH, spec.build(), CreatedObject.getDefaultInstance());
     context.println(created.getId());
     return ExitCode.SUCCESS;
   }
@@ -101,21 +98,14 @@ public final class UserCommands {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var listing =
-        new Listing<User>("{{.ID}}\t{{.Name}}\t{{.Role}}\t{{.Stacks}}\t{{.Shares}}", "ID")
-            .field("ID", User::getId)
-            .field("Name", user -> user.getSpec().getName())
-            .field("Role", user -> word(user.getSpec().getRole()))
-            .field("Stacks", user -> String.join(",", user.getSpec().getStacksList()))
-            .field("Shares", user -> text(user.getSpec().getSharesList()))
-            .field(
-                "CreatedAt",
-                "CREATED",
-                user -> Human.ago(Times.instant(user.getCreatedAt()), context.now()));
-    new TypedClient(client)
-        .each(
-            Filters.target(PATH, arguments),
-            User.getDefaultInstance(),
-            user -> listing.addRow(listing.row(user)));
+        new Listing<User>("ID")
+            .column("ID", User::getId)
+            .column("Name", user -> user.getSpec().getName())
+            .column("Role", user -> Human.word(user.getSpec().getRole()))
+            .column("Stacks", user -> String.join(",", user.getSpec().getStacksList()))
+            .column("Shares", user -> text(user.getSpec().getSharesList()))
+            .field("CreatedAt", "CREATED", user -> Human.ago(user.getCreatedAt(), context.now()));
+    client.typed().each(Filters.target(PATH, arguments), User.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }
 
@@ -136,11 +126,11 @@ public final class UserCommands {
         .calls(
             explained(
                 (context, arguments, client) -> {
-                  var name = ForEachArgument.requireName(arguments.argument(0));
+                  var name = arguments.name(0);
                   if (arguments.otherThan(Set.of()) == null) {
                     throw new UsageException("say what to change, for example with --role");
                   }
-                  var _ = client.change(() -> replace(new TypedClient(client), name, arguments));
+                  var _ = client.change(() -> replace(client.typed(), name, arguments));
                   context.println(name);
                   return ExitCode.SUCCESS;
                 }));
@@ -148,7 +138,7 @@ public final class UserCommands {
 
   private static Empty replace(TypedClient client, String name, Arguments arguments)
       throws IOException {
-    var user = client.get(Query.of(PATH, name).toString(), User.getDefaultInstance());
+    var user = client.get(Query.of(PATH, name), User.getDefaultInstance());
     var stacks = new ArrayList<>(user.getSpec().getStacksList());
     var shares = new ArrayList<>(user.getSpec().getSharesList());
     // A misspelled name must not look like a right that was taken away.
@@ -181,9 +171,7 @@ public final class UserCommands {
     var target =
         Query.of(PATH, user.getId()).path("/update").with("version", user.getVersion().getIndex());
     return client.post(
-        target.toString(),
-        spec.addAllStacks(stacks).addAllShares(shares).build(),
-        Empty.getDefaultInstance());
+        target, spec.addAllStacks(stacks).addAllShares(shares).build(), Empty.getDefaultInstance());
   }
 
   private static Leaf rm() {
@@ -200,17 +188,14 @@ public final class UserCommands {
         .calls(
             explained(
                 (context, arguments, client) -> {
-                  var me =
-                      new TypedClient(client)
-                          .get("/skein/v1/whoami", Principal.getDefaultInstance());
+                  var me = client.typed().get("/skein/v1/whoami", Principal.getDefaultInstance());
                   var listing =
-                      new Listing<Principal>(
-                              "{{.Name}}\t{{.Role}}\t{{.Stacks}}\t{{.Shares}}\t{{.Token}}", "Name")
-                          .field("Name", Principal::getUser)
-                          .field("Role", each -> word(each.getRole()))
-                          .field("Stacks", each -> String.join(",", each.getStacksList()))
-                          .field("Shares", each -> text(each.getSharesList()))
-                          .field("Token", Principal::getTokenId);
+                      new Listing<Principal>("Name")
+                          .column("Name", Principal::getUser)
+                          .column("Role", each -> Human.word(each.getRole()))
+                          .column("Stacks", each -> String.join(",", each.getStacksList()))
+                          .column("Shares", each -> text(each.getSharesList()))
+                          .column("Token", Principal::getTokenId);
                   return Filters.print(context, arguments, listing.addAll(List.of(me)));
                 }));
   }
@@ -227,7 +212,7 @@ public final class UserCommands {
     var parts = text.split(":", 2);
     for (var kind : ShareKind.values()) {
       var isKind = kind != ShareKind.SHARE_KIND_UNSPECIFIED && kind != ShareKind.UNRECOGNIZED;
-      if (isKind && parts.length == 2 && word(kind).equals(parts[0])) {
+      if (isKind && parts.length == 2 && Human.word(kind).equals(parts[0])) {
         return Share.newBuilder().setKind(kind).setName(parts[1]).build();
       }
     }
@@ -236,12 +221,7 @@ public final class UserCommands {
 
   private static String text(List<Share> shares) {
     return shares.stream()
-        .map(share -> word(share.getKind()) + ":" + share.getName())
+        .map(share -> Human.word(share.getKind()) + ":" + share.getName())
         .collect(Collectors.joining(","));
-  }
-
-  /// `USER_ROLE_VIEWER` is `viewer`.
-  static String word(Enum<?> value) {
-    return LetterCase.lower(value.name().substring(value.name().lastIndexOf('_') + 1));
   }
 }

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -10,7 +9,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import java.io.IOException;
@@ -42,17 +40,15 @@ final class ClusterVolumeListing {
                     .map(Flag::readBoolean)
                     .toList());
     var listing =
-        new Listing<ClusterVolume>(
-                "{{.Name}}\t{{.Node}}\t{{.Size}}\t{{.Replicas}}\t{{.LastBackup}}\t{{.Status}}",
-                "Name")
-            .field("Name", "VOLUME NAME", ClusterVolume::getName)
-            .field("Node", ClusterVolume::getNode)
+        new Listing<ClusterVolume>("Name")
+            .column("Name", "VOLUME NAME", ClusterVolume::getName)
+            .column("Node", ClusterVolume::getNode)
             .field("NodeID", "NODE ID", ClusterVolume::getNodeId)
-            .field("Size", each -> each.getBytes() < 0 ? "" : Human.bytes(each.getBytes()))
+            .column("Size", each -> each.getBytes() < 0 ? "" : Human.bytes(each.getBytes()))
             .field("Bytes", ClusterVolume::getBytes)
-            .field("Replicas", "REPLICA", each -> String.join(",", each.getReplicasList()))
-            .field("LastBackup", "LAST BACKUP", each -> lastBackup(each, context))
-            .field("Status", each -> status(each, context))
+            .column("Replicas", "REPLICA", each -> String.join(",", each.getReplicasList()))
+            .column("LastBackup", "LAST BACKUP", each -> lastBackup(each, context))
+            .column("Status", each -> status(each, context))
             .field("JobID", "JOB", ClusterVolume::getJobId)
             .field("RetiredID", "OLD COPY", each -> each.getRetired().getId())
             .field("RetiredPath", "PATH", each -> each.getRetired().getPath());
@@ -64,7 +60,7 @@ final class ClusterVolumeListing {
         if (!(volume.hasRetired() && arguments.is("quiet"))
             && names.stream().anyMatch(volume.getName()::contains)
             && dangling.contains(volume.getReplicasCount() == 0)) {
-          listing.addRow(listing.row(volume));
+          listing.add(volume);
         }
       }
     }
@@ -74,12 +70,12 @@ final class ClusterVolumeListing {
   /// The volumes and old copies of a node, or of all nodes for the empty name.
   static ClusterVolumeList list(EngineClient client, String node) throws IOException {
     var target = Query.of("/skein/v1/volumes").with("node", node).toString();
-    return new TypedClient(client).get(target, ClusterVolumeList.getDefaultInstance());
+    return client.typed().get(target, ClusterVolumeList.getDefaultInstance());
   }
 
   private static String lastBackup(ClusterVolume volume, CommandContext context) {
     if (volume.hasLastBackup()) {
-      return Human.ago(Times.instant(volume.getLastBackup()), context.now());
+      return Human.ago(volume.getLastBackup(), context.now());
     }
     return volume.hasRetired() ? "" : "none";
   }

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
@@ -96,8 +95,7 @@ final class JobProgress {
         new Poller<>(
             context,
             WAIT_NANOS,
-            () ->
-                new TypedClient(client).get(target, VolumeJobList.getDefaultInstance()).getJobs(0));
+            () -> client.typed().get(target, VolumeJobList.getDefaultInstance()).getJobs(0));
     poller.startingWith(begun).toleratingSilence(SILENCE_NANOS_MAX, this::reconnect);
     var busyAt = poller.answeredAt();
     var shownAt = busyAt;

@@ -1,7 +1,6 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.format.Human;
-import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.RetiredVolume;
@@ -27,11 +26,6 @@ final class JobWords {
     return status.getJob().getPhaseValue() >= VolumeJobPhase.VOLUME_JOB_PHASE_DONE_VALUE;
   }
 
-  /// The last word of a constant, as `move` or `copying`.
-  static String word(Enum<?> constant) {
-    return LetterCase.lower(constant.name().substring(constant.name().lastIndexOf('_') + 1));
-  }
-
   /// The volumes, or the machine of a migration.
   static String volumes(VolumeJobStatus status) {
     return migrates(status)
@@ -45,7 +39,7 @@ final class JobWords {
 
   /// As `move of data`.
   static String title(VolumeJobStatus status) {
-    return word(status.getJob().getType()) + " of " + volumes(status);
+    return Human.word(status.getJob().getType()) + " of " + volumes(status);
   }
 
   /// What the job does or waits for.
@@ -56,7 +50,7 @@ final class JobWords {
         switch (status.getJob().getPhase()) {
           case VOLUME_JOB_PHASE_STOPPING -> "stopping the tasks";
           case VOLUME_JOB_PHASE_DONE -> migrates(status) ? "cleaning up" : "starting the tasks";
-          default -> word(status.getJob().getPhase());
+          default -> Human.word(status.getJob().getPhase());
         };
     if (told.startsWith(phase)) {
       return told;
@@ -103,7 +97,7 @@ final class JobWords {
                 status.getSource(),
                 job.getBackup().getRepository(),
                 id,
-                word(snapshot.getConsistency()))
+                Human.word(snapshot.getConsistency()))
         : "Restored %s on %s from snapshot %s, which is %s old."
             .formatted(
                 restored(job, snapshot),

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -24,7 +23,7 @@ public final class LostVolumes {
   public static int restore(
       CommandContext context, Arguments arguments, EngineClient client, String repository)
       throws IOException {
-    var typed = new TypedClient(client);
+    var typed = client.typed();
     var earlier = VolumeJobList.newBuilder();
     typed.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
         .filter(status -> status.getJob().getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE)

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
@@ -10,8 +9,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.Poller;
 import dev.skein.model.Quantity;
 import dev.skein.model.TaskStates;
@@ -46,16 +43,14 @@ public final class MigrateCommand {
 
   private static int migrate(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    if (arguments.texts("to").contains("")) {
-      throw new UsageException("the value of --to is empty");
-    }
+    arguments.refuseEmpty("to");
     var request =
         MigrateTaskRequest.newBuilder()
             .setTo(arguments.text("to", ""))
             .setCold(arguments.is("cold"))
             .setDryRun(arguments.is("dry-run"));
     arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
-    var task = Query.of("/skein/v1/tasks", ForEachArgument.requireName(arguments.argument(0)));
+    var task = Query.of("/skein/v1/tasks", arguments.name(0));
     var begun = VolumeBackupCommands.post(client, task.path("/migrate"), request.build());
     if (!request.getDryRun() && !begun.hasReplacement()) {
       return JobProgress.follow(context, arguments, begun);
@@ -84,9 +79,7 @@ public final class MigrateCommand {
     var target = Query.of("/tasks", begun.getTaskId()).toString();
     var poller =
         Poller.armed(
-            context,
-            WAIT_NANOS,
-            () -> new TypedClient(client).get(target, Task.getDefaultInstance()));
+            context, WAIT_NANOS, () -> client.typed().get(target, Task.getDefaultInstance()));
     var isInterrupted = context.interrupts().await(WAIT_NANOS);
     // The leader gives a replacement up after ten minutes.
     while (!isInterrupted && poller.next()) {

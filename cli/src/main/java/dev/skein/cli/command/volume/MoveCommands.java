@@ -5,7 +5,6 @@ import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -26,7 +25,6 @@ import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobStatus;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.stream.Collectors;
 
@@ -80,10 +78,8 @@ final class MoveCommands {
             .setVerifyAll(arguments.is("verify-all"))
             .setDryRun(arguments.is("dry-run"));
     arguments.all("rate", Long.class).forEach(request::setBytesPerSecond);
-    arguments
-        .all("keep-old", Long.class)
-        .forEach(nanos -> request.setKeepOld(Times.proto(Duration.ofNanos(nanos))));
-    var name = ForEachArgument.requireName(arguments.argument(0));
+    arguments.copyDuration("keep-old", request::setKeepOld);
+    var name = arguments.name(0);
     var begun = post(client, Query.of("/skein/v1/volumes", name).path("/move"), request.build());
     if (!request.getDryRun()) {
       return JobProgress.follow(context, arguments, begun);
@@ -110,27 +106,22 @@ final class MoveCommands {
     var target =
         arguments.positional().isEmpty()
             ? Query.of(JOBS_ROUTE)
-            : Query.of(JOBS_ROUTE, ForEachArgument.requireName(arguments.argument(0)));
-    var found = new TypedClient(client).get(target.toString(), VolumeJobList.getDefaultInstance());
+            : Query.of(JOBS_ROUTE, arguments.name(0));
+    var found = client.typed().get(target, VolumeJobList.getDefaultInstance());
     if (follows) {
       return JobProgress.follow(context, arguments, found);
     }
     var full = arguments.is("no-trunc");
     var listing =
-        new Listing<VolumeJobStatus>(
-                "{{.ID}}\t{{.Type}}\t{{.Volumes}}\t{{.From}}\t{{.To}}\t{{.Phase}}\t{{.Started}}"
-                    + "\t{{.Message}}",
-                "ID")
-            .field("ID", each -> Human.id(each.getJob().getId(), full))
-            .field("Type", each -> JobWords.word(each.getJob().getType()))
-            .field("Volumes", each -> JobWords.volumes(each).replace(", ", ","))
-            .field("From", VolumeJobStatus::getSource)
-            .field("To", VolumeJobStatus::getTarget)
-            .field("Phase", each -> JobWords.word(each.getJob().getPhase()))
-            .field(
-                "Started",
-                each -> Human.ago(Times.instant(each.getJob().getCreatedAt()), context.now()))
-            .field("Message", MoveCommands::message);
+        new Listing<VolumeJobStatus>("ID")
+            .column("ID", each -> Human.id(each.getJob().getId(), full))
+            .column("Type", each -> Human.word(each.getJob().getType()))
+            .column("Volumes", each -> JobWords.volumes(each).replace(", ", ","))
+            .column("From", VolumeJobStatus::getSource)
+            .column("To", VolumeJobStatus::getTarget)
+            .column("Phase", each -> Human.word(each.getJob().getPhase()))
+            .column("Started", each -> Human.ago(each.getJob().getCreatedAt(), context.now()))
+            .column("Message", MoveCommands::message);
     return Filters.print(context, arguments, listing.addAll(found.getJobsList()));
   }
 
@@ -148,14 +139,11 @@ final class MoveCommands {
         .naming(JOBS)
         .examples("skein volume cancel 3k9x")
         .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    job -> {
-                      var _ = post(client, Query.of(JOBS_ROUTE, job).path("/cancel"), null);
-                      context.println(job);
-                    }));
+            ForEachArgument.calling(
+                (context, _, client, job) -> {
+                  var _ = post(client, Query.of(JOBS_ROUTE, job).path("/cancel"), null);
+                  context.println(job);
+                }));
   }
 
   static Leaf discard() {
@@ -182,7 +170,7 @@ final class MoveCommands {
 
   private static int recoverCopy(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var name = ForEachArgument.requireName(arguments.argument(1));
+    var name = arguments.name(1);
     var copy = findCopy(context, arguments, client);
     var _ = client.post(address(copy).path("/recover").with("name", name).toString(), null);
     context.println(

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
@@ -21,15 +20,12 @@ import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.value.KeyValue;
 import dev.skein.model.GoDuration;
 import dev.skein.model.TextFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RepositorySpec;
 import dev.skein.proto.v1.SavedRepository;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 
 /// `skein volume repository …`
 final class RepositoryCommands {
@@ -48,8 +44,7 @@ final class RepositoryCommands {
   private static final Flag TRUST =
       Flag.string(
           "trust", "file", "The SFTP server's lines of known_hosts, or the S3 server's private CA");
-  private static final Flag LABEL =
-      Flag.list("label", 'l', "list", "Set a label (KEY=VALUE)").reading(KeyValue::parse);
+  private static final Flag LABEL = Flag.pairs("label", 'l', "Set a label (KEY=VALUE)");
   private static final Flag INTERVAL =
       Flag.of(
           "check-interval",
@@ -63,13 +58,12 @@ final class RepositoryCommands {
   static Group group() {
     return new Group(
         "Manage the restic repositories that volumes are backed up to",
-        List.of(
-            new Entry("add", "Create a repository, or open one", RepositoryCommands::add),
-            new Entry("ls", List.of("list"), "List the repositories", RepositoryCommands::ls),
-            new Entry("inspect", "Show everything about repositories", RepositoryCommands::inspect),
-            new Entry("update", "Change a repository's URL or secrets", RepositoryCommands::update),
-            new Entry("check", "Check a repository for damage", RepositoryCommands::check),
-            new Entry("rm", List.of("remove"), "Forget repositories", RepositoryCommands::rm)));
+        new Entry("add", "Create a repository, or open one", RepositoryCommands::add),
+        Entry.ls("List the repositories", RepositoryCommands::ls),
+        new Entry("inspect", "Show everything about repositories", RepositoryCommands::inspect),
+        new Entry("update", "Change a repository's URL or secrets", RepositoryCommands::update),
+        new Entry("check", "Check a repository for damage", RepositoryCommands::check),
+        Entry.rm("Forget repositories", RepositoryCommands::rm));
   }
 
   private static Leaf add() {
@@ -117,7 +111,7 @@ final class RepositoryCommands {
         .calls(
             VolumeBackupCommands.SECONDS,
             (context, arguments, client) -> {
-              var name = ForEachArgument.requireName(arguments.argument(0));
+              var name = arguments.name(0);
               return report(
                   context,
                   RepositoryWait.during(
@@ -127,9 +121,7 @@ final class RepositoryCommands {
 
   private static SavedRepository replace(EngineClient client, String name, Arguments arguments)
       throws IOException {
-    var read =
-        new TypedClient(client)
-            .get(Query.of(PATH, name).toString(), Repository.getDefaultInstance());
+    var read = client.typed().get(Query.of(PATH, name), Repository.getDefaultInstance());
     var target =
         Query.of(PATH, read.getId()).path("/update").with("version", read.getVersion().getIndex());
     var spec = read.getSpec().toBuilder().setUrl(arguments.text("url", read.getSpec().getUrl()));
@@ -144,13 +136,12 @@ final class RepositoryCommands {
     for (var file : arguments.texts("trust")) {
       spec.setTrust(file.isEmpty() ? "" : TextFile.read(Path.of(file)));
     }
-    arguments
-        .all("check-interval", Long.class)
-        .forEach(nanos -> spec.setCheckInterval(Times.proto(Duration.ofNanos(nanos))));
+    arguments.copyDuration("check-interval", spec::setCheckInterval);
     arguments.all("label", KeyValue.class).forEach(it -> spec.putLabels(it.key(), it.value()));
-    return new TypedClient(client)
+    return client
+        .typed()
         .post(
-            target.withAny("unchecked", arguments.is("no-check") ? true : null).toString(),
+            target.withAny("unchecked", arguments.is("no-check") ? true : null),
             spec.build(),
             SavedRepository.getDefaultInstance());
   }
@@ -171,14 +162,15 @@ final class RepositoryCommands {
             ClientAction.needing(
                 "checks of repositories",
                 (context, arguments, client) -> {
-                  var name = ForEachArgument.requireName(arguments.argument(0));
+                  var name = arguments.name(0);
                   var target = Query.of(PATH, name).path("/check").toString();
                   var error =
                       RepositoryWait.during(
                               context,
                               name,
                               () ->
-                                  new TypedClient(client)
+                                  client
+                                      .typed()
                                       .post(target, null, Repository.getDefaultInstance()))
                           .getCheckError();
                   if (!error.isEmpty()) {
@@ -193,9 +185,7 @@ final class RepositoryCommands {
 
   private static String lastCheck(Repository repository, Instant now) {
     var result = repository.getCheckError().isEmpty() ? "ok, " : "failed, ";
-    return repository.hasCheckedAt()
-        ? result + Human.ago(Times.instant(repository.getCheckedAt()), now)
-        : "never";
+    return repository.hasCheckedAt() ? result + Human.ago(repository.getCheckedAt(), now) : "never";
   }
 
   private static Leaf ls() {
@@ -214,11 +204,9 @@ final class RepositoryCommands {
             .field("ID", Repository::getId)
             .field("Name", repository -> repository.getSpec().getName())
             .field("URL", repository -> repository.getSpec().getUrl());
-    new TypedClient(client)
-        .each(
-            Filters.target(PATH, arguments),
-            Repository.getDefaultInstance(),
-            repository -> listing.addRow(listing.row(repository)));
+    client
+        .typed()
+        .each(Filters.target(PATH, arguments), Repository.getDefaultInstance(), listing::add);
     return Filters.print(context, arguments, listing.sortBy("Name"));
   }
 

@@ -1,6 +1,6 @@
 package dev.skein.cli.command.volume;
 
-import dev.skein.cli.client.TypedClient;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.model.UserText;
 import dev.skein.proto.v1.Repository;
@@ -13,19 +13,16 @@ import java.util.concurrent.TimeUnit;
 final class RepositoryWait {
   private static final int QUIET_SECONDS = 3;
 
-  interface Call<T> {
-    T make() throws IOException;
-  }
-
   private RepositoryWait() {}
 
   /// @param name of the repository; empty for all
-  static <T> T during(CommandContext context, String name, Call<T> call) throws IOException {
+  static <T> T during(CommandContext context, String name, EngineClient.Change<T> call)
+      throws IOException {
     var slow =
         new CompletableFuture<Boolean>().completeOnTimeout(true, QUIET_SECONDS, TimeUnit.SECONDS);
     var _ = slow.thenRun(() -> say(context, name));
     try {
-      return call.make();
+      return call.attempt();
     } finally {
       slow.cancel(false);
     }
@@ -34,16 +31,12 @@ final class RepositoryWait {
   private static void say(CommandContext context, String name) {
     var places = new ArrayList<String>();
     try (var client = context.client()) {
-      new TypedClient(client)
-          .each(
-              "/skein/v1/repositories",
-              Repository.getDefaultInstance(),
-              each -> {
-                if (name.isEmpty() || name.equals(each.getSpec().getName())) {
-                  places.add(
-                      "%s (%s)".formatted(each.getSpec().getName(), each.getSpec().getUrl()));
-                }
-              });
+      for (var each :
+          client.typed().list("/skein/v1/repositories", Repository.getDefaultInstance())) {
+        if (name.isEmpty() || name.equals(each.getSpec().getName())) {
+          places.add("%s (%s)".formatted(each.getSpec().getName(), each.getSpec().getUrl()));
+        }
+      }
     } catch (IOException e) {
       // The call itself reports a daemon that can't be reached.
       return;

@@ -3,7 +3,6 @@ package dev.skein.cli.command.volume;
 import com.google.protobuf.Message;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.Query;
-import dev.skein.cli.client.TypedClient;
 import dev.skein.cli.format.Human;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
@@ -14,8 +13,6 @@ import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Filters;
 import dev.skein.cli.framework.Flag;
-import dev.skein.cli.framework.ForEachArgument;
-import dev.skein.cli.framework.UsageException;
 import dev.skein.model.BackupSettings;
 import dev.skein.model.CommandWords;
 import dev.skein.model.LetterCase;
@@ -30,7 +27,6 @@ import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobStatus;
 import dev.skein.proto.v1.VolumeSnapshot;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -83,13 +79,11 @@ final class VolumeBackupCommands {
       config.setConsistency(
           BackupConsistency.valueOf("BACKUP_CONSISTENCY_" + LetterCase.upper(word)));
     }
-    for (var nanos : arguments.all("pause-limit", Long.class)) {
-      config.setPauseLimit(Times.proto(Duration.ofNanos(nanos)));
-    }
+    arguments.copyDuration("pause-limit", config::setPauseLimit);
     for (var command : arguments.all("command", String[].class)) {
       config.addAllCommand(List.of(command));
     }
-    var name = ForEachArgument.requireName(arguments.argument(0));
+    var name = arguments.name(0);
     return JobProgress.follow(
         context, arguments, post(client, Query.of(VOLUMES, name).path("/backup"), request.build()));
   }
@@ -114,23 +108,19 @@ final class VolumeBackupCommands {
         RepositoryWait.during(
             context,
             arguments.text("repository", ""),
-            () ->
-                new TypedClient(client).get(target.toString(), SnapshotList.getDefaultInstance()));
+            () -> client.typed().get(target, SnapshotList.getDefaultInstance()));
     var full = arguments.is("no-trunc");
     var listing =
-        new Listing<VolumeSnapshot>(
-                "{{.ID}}\t{{.Volume}}\t{{.Time}}\t{{.Replicas}}\t{{.Node}}\t{{.Consistency}}"
-                    + "\t{{.Repository}}\t{{.Swarm}}",
-                "ID")
-            .field("ID", each -> full ? each.getId() : "%.8s".formatted(each.getId()))
-            .field("Volume", VolumeSnapshot::getVolume)
-            .field("Time", each -> Instant.ofEpochSecond(each.getTime().getSeconds()).toString())
+        new Listing<VolumeSnapshot>("ID")
+            .column("ID", each -> full ? each.getId() : "%.8s".formatted(each.getId()))
+            .column("Volume", VolumeSnapshot::getVolume)
+            .column("Time", each -> Instant.ofEpochSecond(each.getTime().getSeconds()).toString())
             .field("Age", each -> Human.words(Times.instant(each.getTime()), context.now()))
-            .field("Replicas", each -> String.join(",", each.getReplicasList()))
-            .field("Node", VolumeSnapshot::getNode)
-            .field("Consistency", each -> BackupSettings.word(each.getConsistency()))
-            .field("Repository", VolumeSnapshot::getRepository)
-            .field("Swarm", VolumeSnapshot::getSwarm);
+            .column("Replicas", each -> String.join(",", each.getReplicasList()))
+            .column("Node", VolumeSnapshot::getNode)
+            .column("Consistency", each -> BackupSettings.word(each.getConsistency()))
+            .column("Repository", VolumeSnapshot::getRepository)
+            .column("Swarm", VolumeSnapshot::getSwarm);
     var code = Filters.print(context, arguments, listing.addAll(found.getSnapshotsList()));
     found.getWarningsList().forEach(context::printError);
     return found.getWarningsCount() > 0 ? ExitCode.FAILURE : code;
@@ -158,7 +148,8 @@ final class VolumeBackupCommands {
                           context,
                           request.getRepository(),
                           () ->
-                              new TypedClient(client)
+                              client
+                                  .typed()
                                   .post(
                                       "/skein/v1/volume-snapshots/forget",
                                       request,
@@ -196,12 +187,7 @@ final class VolumeBackupCommands {
 
   private static int beginRestore(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    for (var flag : List.of("snapshot", "to", "as", "lost", "path")) {
-      // An unset shell variable must not turn into the default.
-      if (arguments.texts(flag).contains("")) {
-        throw new UsageException("the value of --" + flag + " is empty");
-      }
-    }
+    arguments.refuseEmpty("snapshot", "to", "as", "lost", "path");
     var request =
         RestoreVolumeRequest.newBuilder()
             .setName(String.join("", arguments.positional()))
@@ -268,8 +254,7 @@ final class VolumeBackupCommands {
 
   static VolumeJobList post(EngineClient client, Query target, @Nullable Message request)
       throws IOException {
-    return new TypedClient(client)
-        .post(target.toString(), request, VolumeJobList.getDefaultInstance());
+    return client.typed().post(target, request, VolumeJobList.getDefaultInstance());
   }
 
   static ClientAction ofNewDaemon(ClientAction action) {

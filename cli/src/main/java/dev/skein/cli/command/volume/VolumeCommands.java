@@ -20,7 +20,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.Inspection;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.cli.value.KeyValue;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -36,27 +35,22 @@ public final class VolumeCommands {
   public static Group group() {
     return new Group(
         "Manage volumes",
-        List.of(
-            new Entry("create", "Create a volume", VolumeCommands::create),
-            new Entry("ls", List.of("list"), "List the volumes", VolumeCommands::ls),
-            new Entry("inspect", "Show everything about volumes", VolumeCommands::inspect),
-            new Entry(
-                "rm", List.of("remove"), "Remove volumes with their data", VolumeCommands::rm),
-            new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
-            new Entry("move", "Move a volume and its replicas to another node", MoveCommands::move),
-            new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
-            new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
-            new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
-            new Entry(
-                "restore",
-                "Restore a volume, or all of a lost node",
-                VolumeBackupCommands::restore),
-            new Entry("repository", "Manage the places for backups", RepositoryCommands::group),
-            new Entry("jobs", "List or follow moves, backups and restores", MoveCommands::jobs),
-            new Entry("cancel", "Undo an unfinished move, backup or restore", MoveCommands::cancel),
-            new Entry("recover", "Make a volume of an old copy", MoveCommands::recover),
-            new Entry(
-                "discard", "Delete the old copy that a move has left", MoveCommands::discard)));
+        new Entry("create", "Create a volume", VolumeCommands::create),
+        Entry.ls("List the volumes", VolumeCommands::ls),
+        new Entry("inspect", "Show everything about volumes", VolumeCommands::inspect),
+        Entry.rm("Remove volumes with their data", VolumeCommands::rm),
+        new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
+        new Entry("move", "Move a volume and its replicas to another node", MoveCommands::move),
+        new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
+        new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
+        new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
+        new Entry(
+            "restore", "Restore a volume, or all of a lost node", VolumeBackupCommands::restore),
+        new Entry("repository", "Manage the places for backups", RepositoryCommands::group),
+        new Entry("jobs", "List or follow moves, backups and restores", MoveCommands::jobs),
+        new Entry("cancel", "Undo an unfinished move, backup or restore", MoveCommands::cancel),
+        new Entry("recover", "Make a volume of an old copy", MoveCommands::recover),
+        new Entry("discard", "Delete the old copy that a move has left", MoveCommands::discard));
   }
 
   private static Leaf create() {
@@ -65,9 +59,8 @@ public final class VolumeCommands {
             "Create a volume on this node. Services make theirs by themselves.")
         .flags(
             Flag.string("driver", 'd', "string", "Driver of the volume").byDefault("local"),
-            Flag.list("label", "list", "Label of the volume (KEY=VALUE)").reading(KeyValue::parse),
-            Flag.list("opt", 'o', "list", "What to mount: type=, device= and o=, as for mount(8)")
-                .reading(KeyValue::parse))
+            Flag.pairs("label", "Label of the volume (KEY=VALUE)"),
+            Flag.pairs("opt", 'o', "What to mount: type=, device= and o=, as for mount(8)"))
         .examples(
             "skein volume create data",
             "skein volume create -o type=nfs -o device=:/export -o o=addr=10.0.0.9 shared")
@@ -107,9 +100,9 @@ public final class VolumeCommands {
     JsonObject found = client.object(Filters.target("/volumes", arguments));
     Json.texts(found, "Warnings").forEach(context::printError);
     Listing<JsonElement> listing =
-        new Listing<JsonElement>("{{.Driver}}\t{{.Name}}", "Name")
-            .field("Driver", volume -> Json.text(volume, "Driver"))
-            .field("Name", "VOLUME NAME", volume -> Json.text(volume, "Name"))
+        new Listing<JsonElement>("Name")
+            .column("Driver", volume -> Json.text(volume, "Driver"))
+            .column("Name", "VOLUME NAME", volume -> Json.text(volume, "Name"))
             .field("Scope", volume -> Json.text(volume, "Scope"))
             .field("Mountpoint", volume -> Json.text(volume, "Mountpoint"))
             .field("Labels", volume -> String.join(",", Json.pairs(volume, "Labels")));
@@ -147,22 +140,16 @@ public final class VolumeCommands {
                 "ignore-services", "Remove a volume although a service without tasks refers to it"))
         .naming(Naming.VOLUMES)
         .examples("skein volume rm data", "skein volume rm --ignore-services data")
-        .calls(REMOVAL_SECONDS, VolumeCommands::remove);
+        .calls(REMOVAL_SECONDS, ForEachArgument.calling(VolumeCommands::remove));
   }
 
-  private static int remove(CommandContext context, Arguments arguments, EngineClient client)
+  private static void remove(
+      CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
-    return ForEachArgument.run(
-        context,
-        arguments.positional(),
-        name -> {
-          Query query = Query.of("/volumes", name);
-          if (arguments.is("ignore-services")) {
-            query.with("ignoreServices", "1");
-          }
-          client.delete((arguments.is("force") ? query.with("force", "1") : query).toString());
-          context.println(name);
-        });
+    Query query =
+        Query.of("/volumes", name).withSwitch("ignoreServices", arguments.is("ignore-services"));
+    client.delete(query.withSwitch("force", arguments.is("force")).toString());
+    context.println(name);
   }
 
   private static Leaf prune() {

@@ -9,6 +9,7 @@ import dev.skein.cli.client.TlsFiles;
 import dev.skein.cli.format.Json;
 import dev.skein.model.UserText;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -181,10 +182,28 @@ public final class CommandContext {
     out.println(UserText.lines(line));
   }
 
+  /// Prints a text to standard output, on one line whatever it quotes.
+  public void printOneLine(String text) {
+    out.println(UserText.oneLine(text));
+  }
+
   /// As [#println], and shows the line at once: the command is about to wait.
   public void announce(String line) {
     println(line);
     out.flush();
+  }
+
+  /// Copies a stream to standard output as it arrives. Returns false if nobody reads any more.
+  public boolean printAll(InputStream in) throws IOException {
+    byte[] buffer = new byte[64 << 10];
+    for (int count; (count = in.read(buffer)) >= 0; ) {
+      out.write(buffer, 0, count);
+      // This also flushes.
+      if (out.checkError()) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /// Prints a message to standard error, on one line whatever it quotes.

@@ -28,7 +28,7 @@ public final class LiveLines {
       lines.forEach(
           (subject, line) -> {
             if (!line.equals(shown.put(subject, line))) {
-              context.println(UserText.oneLine(line));
+              context.printOneLine(line);
             }
           });
     }

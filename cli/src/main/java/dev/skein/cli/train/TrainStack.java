@@ -3,6 +3,7 @@ package dev.skein.cli.train;
 import dev.skein.cli.Main;
 import dev.skein.cli.train.CannedDaemon.Answer;
 import dev.skein.cli.train.CannedDaemon.Request;
+import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.StackHistory;
@@ -87,11 +88,7 @@ public final class TrainStack {
         }
       }
     } finally {
-      try (var made = Files.walk(directory)) {
-        for (Path each : made.toList().reversed()) {
-          Files.delete(each);
-        }
-      }
+      FileTree.delete(directory);
     }
     // Last, because it ends the process.
     Main.main(new String[] {"--version"});

@@ -119,12 +119,8 @@ public final class CopyCommand {
   }
 
   private static void print(CommandContext context, InputStream archive) throws IOException {
-    var part = new byte[64 << 10];
-    for (int count; (count = archive.read(part)) >= 0; ) {
-      context.out().write(part, 0, count);
-      if (context.out().checkError()) {
-        throw new IOException("the archive can't be written to standard output");
-      }
+    if (!context.printAll(archive)) {
+      throw new IOException("the archive can't be written to standard output");
     }
   }
 }

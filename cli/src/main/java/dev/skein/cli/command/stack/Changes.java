@@ -8,7 +8,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.model.LetterCase;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.BindVolume;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.SeedAction;
@@ -41,12 +40,8 @@ final class Changes {
     } else if (answer.getChangesCount() == 0 && volumes.isEmpty()) {
       context.println("Stack " + stack + " is up to date.");
     } else {
-      for (var change : answer.getChangesList()) {
-        lines(change).forEach(line -> context.println(UserText.oneLine(line)));
-      }
-      for (var volume : volumes) {
-        lines(volume).forEach(line -> context.println(UserText.oneLine(line)));
-      }
+      answer.getChangesList().forEach(change -> lines(change).forEach(context::printOneLine));
+      volumes.forEach(volume -> lines(volume).forEach(context::printOneLine));
       var replaced =
           answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
       context.println(

@@ -229,14 +229,13 @@ final class SwarmBackup {
     }
     context.println("These replicas have their data on other nodes, and wait for them:\n");
     for (var volume : waiting) {
-      context.println(
-          UserText.oneLine(
-              "    %s: volume %s on %s (%s)"
-                  .formatted(
-                      String.join(", ", volume.getReplicasList()),
-                      volume.getName(),
-                      volume.getNode(),
-                      volume.getStatus())));
+      context.printOneLine(
+          "    %s: volume %s on %s (%s)"
+              .formatted(
+                  String.join(", ", volume.getReplicasList()),
+                  volume.getName(),
+                  volume.getNode(),
+                  volume.getStatus()));
     }
     context.println(
         """

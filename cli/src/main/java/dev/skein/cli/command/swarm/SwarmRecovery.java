@@ -145,19 +145,20 @@ final class SwarmRecovery {
 
   private void describe() {
     var state = contents.getState();
-    say("Snapshot %.8s of swarm %s".formatted(contents.getSnapshotId(), contents.getSwarm()));
-    say(
+    context.printOneLine(
+        "Snapshot %.8s of swarm %s".formatted(contents.getSnapshotId(), contents.getSwarm()));
+    context.printOneLine(
         "  State: %s; services: %d, secrets: %d, nodes: %d"
             .formatted(
                 age(state.getCreatedAt()),
                 state.getServices(),
                 state.getSecrets(),
                 state.getNodes()));
-    say(
+    context.printOneLine(
         "  Images: as old as the state; %d with %s"
             .formatted(contents.getImages(), Human.bytes(contents.getImageBytes())));
     for (var volume : contents.getVolumesList()) {
-      say(
+      context.printOneLine(
           "  Volume %s of %s: %s; consistency: %s"
               .formatted(
                   volume.getVolume(),
@@ -172,10 +173,6 @@ final class SwarmRecovery {
     contents.getProblemsList().forEach(context::warn);
     contents.getWarningsList().forEach(context::warn);
     context.err().flush();
-  }
-
-  private void say(String line) {
-    context.println(UserText.oneLine(line));
   }
 
   private String age(Timestamp at) {

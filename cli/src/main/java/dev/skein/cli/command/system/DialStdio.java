@@ -4,10 +4,8 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
-import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Optional;
 
@@ -37,7 +35,7 @@ public final class DialStdio {
                 Thread.ofPlatform()
                     .daemon()
                     .start(() -> sendUntilCallerEnds(client, daemon.sent()));
-                receive(daemon.received(), context);
+                var _ = context.printAll(daemon.received());
               }
               return ExitCode.SUCCESS;
             });
@@ -70,17 +68,6 @@ public final class DialStdio {
       }
     } catch (IOException e) {
       // The daemon has stopped reading; its answer may still be on the way.
-    }
-  }
-
-  private static void receive(InputStream daemon, CommandContext context) throws IOException {
-    byte[] buffer = new byte[BUFFER_BYTES];
-    for (int count = daemon.read(buffer); count >= 0; count = daemon.read(buffer)) {
-      context.out().write(buffer, 0, count);
-      // This flushes, and tells whether the client has gone.
-      if (context.out().checkError()) {
-        return;
-      }
     }
   }
 }

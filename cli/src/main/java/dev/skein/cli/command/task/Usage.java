@@ -14,7 +14,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.Measure;
 import dev.skein.model.Times;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
 import java.io.IOException;
@@ -68,7 +67,7 @@ public final class Usage {
     UsageHistory history = client.typed().get(query, UsageHistory.getDefaultInstance());
     context.out().print(table(history));
     if (!history.getWarning().isEmpty()) {
-      context.err().println("Warning: " + UserText.oneLine(history.getWarning()));
+      context.warn(history.getWarning());
     } else if (history.getSummariesCount() == 0) {
       context.err().println("Nothing was measured in this range. The first step takes up to 20 s.");
     }

@@ -2,7 +2,6 @@ package dev.skein.cli.command.volume;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.Repository;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -42,8 +41,7 @@ final class RepositoryWait {
       return;
     }
     context.printError(
-        UserText.oneLine(
-            "Waiting for repository " + (places.isEmpty() ? name : String.join(", ", places))));
+        "Waiting for repository " + (places.isEmpty() ? name : String.join(", ", places)));
     context.err().flush();
   }
 }

@@ -17,7 +17,6 @@ import dev.skein.model.BackupSettings;
 import dev.skein.model.CommandWords;
 import dev.skein.model.LetterCase;
 import dev.skein.model.Times;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
@@ -235,20 +234,19 @@ final class VolumeBackupCommands {
     var job = status.getJob();
     for (var snapshot : job.getSnapshotsList()) {
       var time = Times.instant(snapshot.getTime());
-      context.println(
-          UserText.oneLine(
-              "%s %s%s on %s from snapshot %.8s of %s, which is %s old (consistency: %s)."
-                  .formatted(
-                      isPlan ? "Would restore" : "Restoring",
-                      JobWords.restored(job, snapshot),
-                      job.getClaimsCount() == 0 || snapshot.getReplicasCount() == 0
-                          ? ""
-                          : " of " + String.join(", ", snapshot.getReplicasList()),
-                      status.getTarget(),
-                      snapshot.getId(),
-                      time.truncatedTo(ChronoUnit.SECONDS),
-                      Human.words(time, context.now()),
-                      BackupSettings.word(snapshot.getConsistency()))));
+      context.printOneLine(
+          "%s %s%s on %s from snapshot %.8s of %s, which is %s old (consistency: %s)."
+              .formatted(
+                  isPlan ? "Would restore" : "Restoring",
+                  JobWords.restored(job, snapshot),
+                  job.getClaimsCount() == 0 || snapshot.getReplicasCount() == 0
+                      ? ""
+                      : " of " + String.join(", ", snapshot.getReplicasList()),
+                  status.getTarget(),
+                  snapshot.getId(),
+                  time.truncatedTo(ChronoUnit.SECONDS),
+                  Human.words(time, context.now()),
+                  BackupSettings.word(snapshot.getConsistency())));
     }
   }
 
